@@ -78,6 +78,12 @@ public sealed class OrleansRaftOptions
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>
     internal bool FindsNodes { get; set; }
 
+    /// <summary>When the silo's present certificate expires, for the status; null without TLS.</summary>
+    internal Func<DateTimeOffset?>? CertificateEnd { get; set; }
+
+    /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
+    internal string? Notice { get; set; }
+
     internal bool HasStorage => OpenStorage != NoStorage;
 
     internal IReadOnlyList<NodeName> FormingNodes => Slots is { } slots && Nodes.Count == 0
