@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Data.Common;
 using Orleans.Raft.Bench;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.KeyValue;
@@ -13,7 +14,7 @@ try
         new InvocationConfiguration { EnableDefaultExceptionHandler = false });
 }
 catch (Exception failure) when (failure is BenchException or EtcdException or KeyValueException or FormationException
-    or HttpRequestException or IOException or TimeoutException or ArgumentException)
+    or HttpRequestException or IOException or TimeoutException or ArgumentException or DbException)
 {
     await Console.Error.WriteLineAsync($"ERR {failure.GetType().Name}: {failure.Message}");
     return Failed;

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Bench;
 internal static class BenchCommands
 {
     public static RootCommand Create(BenchOptions options) =>
-        new("Measures Orleans.Raft, its parts and the disk, and compares it with etcd. Use a release build.")
+        new("Measures Orleans.Raft, its parts and the disk, and compares it with other stores. Use a release build.")
     {
         FlushCommand.Create(options),
         CoreCommand.Create(options),
@@ -25,6 +25,8 @@ internal static class BenchCommands
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),
         EtcdCommand.Create(options),
+        new RivalsCommand(options).Create(),
+        StartCommand.Create(options),
         FiguresCommand.Create(options),
     };
 }

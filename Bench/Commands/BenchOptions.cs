@@ -78,10 +78,10 @@ internal sealed class BenchOptions
             parsed.GetValue(EtcdTarget), parsed.GetValue(EtcdConnections))
         : null;
 
-    private static Option<double> Positive(string name, double absent, string description) =>
+    public static Option<double> Positive(string name, double absent, string description) =>
         Duration(name, absent, description, value => value > 0, "above 0");
 
-    private static Option<double> AtLeastZero(string name, double absent, string description) =>
+    public static Option<double> AtLeastZero(string name, double absent, string description) =>
         Duration(name, absent, description, value => value >= 0, "at least 0");
 
     private static Option<double> Duration(string name, double absent, string description, Func<double, bool> isValid,

@@ -42,10 +42,6 @@ internal sealed class LoadTable
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, null),
     };
 
-    private static string Of(Row row, Func<Measurement, double?> figure, string format)
-    {
-        var samples = new Samples();
-        foreach (double value in row.Runs.Select(figure).OfType<double>()) samples.Add(value);
-        return samples.ToString(format);
-    }
+    private static string Of(Row row, Func<Measurement, double?> figure, string format) =>
+        Samples.Of(row.Runs.Select(figure)).ToString(format);
 }

@@ -6,7 +6,8 @@ namespace Orleans.Raft.Bench;
 /// <summary>The result of a program that has ended.</summary>
 /// <param name="FirstLineAfter">The time from its start to its first line of output; null if it printed none.</param>
 /// <param name="Cpu">The processor time that it had used shortly before its end; null where it is unknown.</param>
-internal sealed record ChildResult(IReadOnlyList<string> Lines, TimeSpan? FirstLineAfter, TimeSpan? Cpu);
+internal sealed record ChildResult(
+    IReadOnlyList<string> Lines, TimeSpan? FirstLineAfter, TimeSpan EndAfter, TimeSpan? Cpu);
 
 /// <summary>Runs another program to its end.</summary>
 internal static class ChildProcess
@@ -36,6 +37,9 @@ internal static class ChildProcess
         info.ArgumentList.Add($"exec {commandLine}");
         return info;
     }
+
+    /// <summary>Makes a text one word of a shell's command line.</summary>
+    public static string Quote(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>Runs a program to its end and kills it if it takes too long.</summary>
     /// <param name="input">What the program reads from standard input.</param>
@@ -88,12 +92,12 @@ internal static class ChildProcess
         Task ended = Task.WhenAll(output, errors, process.WaitForExitAsync(cancellationToken));
         while (!ended.IsCompleted)
         {
-            if (OperatingSystem.IsLinux() && CpuTimes.OfProcess(process.Id) is { } used
+            if (OperatingSystem.IsLinux() && ProcessTimes.Of(process.Id)?.Own is { } used
                 && used > (cpu ?? TimeSpan.Zero)) cpu = used;
             await Task.WhenAny(ended, Task.Delay(s_samplePeriod, cancellationToken));
         }
         await ended;
-        if (process.ExitCode == 0) return new ChildResult(lines, firstLineAfter, cpu);
+        if (process.ExitCode == 0) return new ChildResult(lines, firstLineAfter, Stopwatch.GetElapsedTime(began), cpu);
         string[] said =
             [.. (await errors).Split('\n', StringSplitOptions.RemoveEmptyEntries).Concat(lines).TakeLast(ErrorLines)];
         throw new BenchException($"{name} ended with exit code {process.ExitCode}: "

@@ -11,6 +11,14 @@ internal sealed record LoadPlan(int Clients, TimeSpan Duration, TimeSpan WarmUp,
         new Random((int)(Seed & int.MaxValue)).NextBytes(value);
         return value;
     }
+
+    /// <summary>Checks the size of a value that was read; null stands for a missing one.</summary>
+    public void CheckValue(int? length)
+    {
+        if (length == ValueBytes) return;
+        throw new InvalidDataException(
+            $"A value of {ValueBytes} bytes was written, {length?.ToString() ?? "none"} found.");
+    }
 }
 
 /// <summary>The operation that is measured.</summary>

@@ -6,12 +6,25 @@ namespace Orleans.Raft.Bench;
 /// <summary>Runs a load plan against any store.</summary>
 internal static class LoadRunner
 {
+    public const int FillCallers = 256;
+
     private const int CalibrationRuns = 6;
     private static readonly TimeSpan s_calibration = TimeSpan.FromSeconds(0.5);
     private static readonly ConcurrentDictionary<int, TimeSpan> s_costs = new();
 
     /// <summary>One operation on a key by the client with this number.</summary>
     public delegate ValueTask KeyOperation(int client, byte[] key);
+
+    /// <summary>Writes every key of a plan once, with <see cref="FillCallers"/> callers.</summary>
+    public static Task FillAsync(LoadPlan plan, KeyOperation write, CancellationToken cancellationToken) =>
+        Task.WhenAll(Enumerable.Range(0, FillCallers).Select(async caller =>
+        {
+            for (int number = caller; number < plan.Keys; number += FillCallers)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                await write(caller, LoadKeys.Key(number));
+            }
+        }));
 
     /// <summary>Measures a store in other processes. All processor time of this process belongs to the load
     /// generator.</summary>

@@ -1,7 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
-using Orleans.Raft.Client;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
@@ -24,18 +20,8 @@ internal sealed record MeasuredStore(string Host, IKeyValueStore Store, ICluster
             await measure(new MeasuredStore("embedded", cluster.Client, cluster));
             return;
         }
-        using IHost host = BuildClient(gateways);
-        try
-        {
-            await host.StartAsync(cancellationToken);
-        }
-        catch (Runtime.OrleansException failure)
-        {
-            throw new BenchException($"No silo answers at {gateways}: {failure.Message}");
-        }
-        await measure(new MeasuredStore("orleans", host.Services.GetRequiredService<IKeyValueStore>(),
-            host.Services.GetRequiredService<IClusterAdministration>()));
-        await host.StopAsync(cancellationToken);
+        await using SiloClient client = await SiloClient.ConnectAsync(gateways, cancellationToken);
+        await measure(client.Silos);
     }
 
     public async Task<Measurement> RunAsync(LoadPlan plan, Func<byte[], Task> call, CancellationToken cancellationToken)
@@ -49,18 +35,5 @@ internal sealed record MeasuredStore(string Host, IKeyValueStore Store, ICluster
     {
         byte[] value = plan.CreateValue();
         return RunAsync(plan, key => Store.PutAsync(key, value), cancellationToken);
-    }
-
-    private static IHost BuildClient(string gateways)
-    {
-        HostApplicationBuilder builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.UseOrleansClient(client =>
-        {
-            client.UseGatewayHosts(gateways);
-            client.UseConnectionRetryFilter((_, _) => Task.FromResult(false));
-            client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
-            client.AddOrleansRaftClient();
-        });
-        return builder.Build();
     }
 }

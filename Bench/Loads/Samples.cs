@@ -26,6 +26,14 @@ internal sealed class Samples
 
     public double Max => _values.Max();
 
+    /// <summary>Collects the values that are known.</summary>
+    public static Samples Of(IEnumerable<double?> values)
+    {
+        var samples = new Samples();
+        samples._values.AddRange(values.OfType<double>());
+        return samples;
+    }
+
     public void Add(double value) => _values.Add(value);
 
     /// <summary>Divides each value by the other figure's value of the same run.</summary>

@@ -35,22 +35,6 @@ internal readonly record struct CpuTimes(TimeSpan Busy, TimeSpan Passed, TimeSpa
 
     public CpuTimes Subtract(CpuTimes earlier) => new(Busy - earlier.Busy, Passed - earlier.Passed, Own - earlier.Own);
 
-    /// <summary>The processor time that a process has used so far; null if it has ended. Linux only.</summary>
-    public static TimeSpan? OfProcess(int processId)
-    {
-        const int UserField = 11; // Counted after the name, which may hold spaces and ends with the last parenthesis.
-        try
-        {
-            string stat = File.ReadAllText($"/proc/{processId}/stat");
-            string[] words = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return Time(long.Parse(words[UserField], CultureInfo.InvariantCulture)
-                + long.Parse(words[UserField + 1], CultureInfo.InvariantCulture));
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-    }
-
-    private static TimeSpan Time(long ticks) => TimeSpan.FromSeconds((double)ticks / TicksPerSecond);
+    /// <summary>Converts a time in /proc.</summary>
+    public static TimeSpan Time(long ticks) => TimeSpan.FromSeconds((double)ticks / TicksPerSecond);
 }

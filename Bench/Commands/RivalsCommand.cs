@@ -1,0 +1,91 @@
+using System.CommandLine;
+using System.Net;
+using Orleans.Raft.CommandLine;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Compares running silos with etcd, ZooKeeper and PostgreSQL.</summary>
+internal sealed class RivalsCommand(BenchOptions options)
+{
+    private const int CallersMax = 4096;
+
+    private readonly Option<string[]> _gateways = new("--gateways")
+    {
+        Description = "The gateways of all silos of a cluster: host:port,... Several lists give several rows.",
+        AllowMultipleArgumentsPerToken = true,
+    };
+
+    private readonly Option<string?> _zooKeeper =
+        new("--zookeeper") { Description = "ZooKeeper's endpoints: host:port,... (all members)." };
+
+    private readonly Option<string?> _postgres =
+        new("--postgresql") { Description = "PostgreSQL's endpoints: host:port,... (the primary, then its standby)." };
+
+    private readonly Option<int> _sessions =
+        BenchOptions.Count("--zookeeper-connections", 1, 1000, "Connections to ZooKeeper's leader.", 1);
+
+    private readonly Option<int> _rows =
+        BenchOptions.Count("--postgresql-rows", 1, CallersMax, "The most rows in one statement.", 16);
+
+    private readonly Option<int> _runs = BenchOptions.Count("--runs", 1, 1000, "The number of rounds.", 3);
+    private readonly Option<double> _seconds = BenchOptions.Positive("--seconds", 3, "How long each run is measured.");
+
+    private readonly Option<double> _warmUp =
+        BenchOptions.AtLeastZero("--warmup", 20, "Seconds of load on each store before the first round.");
+
+    public Command Create()
+    {
+        var command = new Command("rivals",
+            "Puts and gets of running silos, etcd, ZooKeeper and PostgreSQL in turn. Bench/compare starts them all.")
+        {
+            _gateways, options.Etcd, options.EtcdConnections, _zooKeeper, _sessions, _postgres, _rows, options.Clients,
+            _seconds, _warmUp, _runs, options.Keys, options.ValueBytes, options.Seed,
+        };
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellation)
+    {
+        int[] callers = parsed.GetValue(options.Clients) is { Length: > 0 } given ? [.. given.Distinct()] : [256, 1];
+        if (callers.Any(count => count is < 1 or > CallersMax))
+            return StrictCommandLine.Refuse($"--clients must be 1 to {CallersMax}.");
+        DnsEndPoint[][] clusters =
+            [.. (parsed.GetValue(_gateways) ?? []).Select(list => EndpointList.Parse(_gateways.Name, list))];
+        IContender[] rivals = [.. Rivals(parsed)];
+        if (clusters.Length + rivals.Length == 0)
+            return StrictCommandLine.Refuse("Name a store with --gateways, --etcd, --zookeeper or --postgresql.");
+        var comparison = new Comparison(new LoadPlan(callers.Max(), TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
+            TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), parsed.GetValue(options.Keys),
+            parsed.GetValue(options.ValueBytes), (ulong)parsed.GetValue(options.Seed)), Console.Error);
+        var clients = new List<SiloClient>();
+        try
+        {
+            foreach (DnsEndPoint[] gateways in clusters)
+            {
+                clients.Add(await SiloClient.ConnectAsync(EndpointList.Join(gateways), cancellation));
+                await comparison.AddAsync(new SiloContender(gateways, clients[^1].Silos), cancellation);
+            }
+            foreach (IContender rival in rivals) await comparison.AddAsync(rival, cancellation);
+            ComparisonReport report = await comparison.RunAsync(parsed.GetValue(_runs), callers, cancellation);
+            report.Write(Console.Out);
+            return report.HasErrors ? 1 : 0;
+        }
+        finally
+        {
+            foreach (SiloClient client in clients) await client.DisposeAsync();
+            foreach (IDisposable rival in rivals.OfType<IDisposable>()) rival.Dispose();
+        }
+    }
+
+    private IEnumerable<IContender> Rivals(ParseResult parsed)
+    {
+        if (Read(options.Etcd) is { } etcd)
+            yield return new EtcdContender(etcd, parsed.GetValue(options.EtcdConnections));
+        if (Read(_zooKeeper) is { } members) yield return new ZooKeeperContender(members, parsed.GetValue(_sessions));
+        if (Read(_postgres) is { } servers) yield return new PostgresContender(servers, parsed.GetValue(_rows));
+
+        DnsEndPoint[]? Read(Option<string?> option) =>
+            parsed.GetValue(option) is { } list ? EndpointList.Parse(option.Name, list) : null;
+    }
+}

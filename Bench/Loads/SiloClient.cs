@@ -1,0 +1,52 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Raft.Client;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>An Orleans client of running silos.</summary>
+internal sealed class SiloClient : IAsyncDisposable
+{
+    private readonly IHost _host;
+
+    private SiloClient(IHost host) => _host = host;
+
+    public MeasuredStore Silos => new("orleans", _host.Services.GetRequiredService<IKeyValueStore>(),
+        _host.Services.GetRequiredService<IClusterAdministration>());
+
+    /// <exception cref="BenchException">The silos cannot be reached.</exception>
+    public static async Task<SiloClient> ConnectAsync(string gateways, CancellationToken cancellationToken)
+    {
+        IHost host = BuildClient(gateways);
+        try
+        {
+            await host.StartAsync(cancellationToken);
+            return new SiloClient(host);
+        }
+        catch (Runtime.OrleansException failure)
+        {
+            host.Dispose();
+            throw new BenchException($"No silo answers at {gateways}: {failure.Message}");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using (_host) await _host.StopAsync();
+    }
+
+    private static IHost BuildClient(string gateways)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.UseOrleansClient(client =>
+        {
+            client.UseGatewayHosts(gateways);
+            client.UseConnectionRetryFilter((_, _) => Task.FromResult(false));
+            client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
+            client.AddOrleansRaftClient();
+        });
+        return builder.Build();
+    }
+}

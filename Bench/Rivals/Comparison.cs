@@ -1,0 +1,88 @@
+namespace Orleans.Raft.Bench;
+
+/// <summary>Measures several stores in turn, so that a slow minute of the machine affects them all.</summary>
+/// <param name="plan">Its warm-up is run once for each store, with its number of clients.</param>
+/// <param name="progress">Gets a line for each run.</param>
+internal sealed class Comparison(LoadPlan plan, TextWriter progress)
+{
+    private const double PutShareOfWarmUp = 0.75;
+
+    /// <summary>Unmeasured load before each run, as a part of its length. It wakes the store, and lets the previous
+    /// store finish its background work.</summary>
+    private const double LeadInShare = 0.15;
+
+    private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(60);
+
+    private readonly List<Entrant> _entrants = [];
+    private ulong _seed = plan.Seed;
+
+    private sealed record Entrant(string Name, IContender Store, ServerProcesses? Servers);
+
+    /// <summary>Fills a store and warms it up, so that its hot code and its client's are fully compiled.</summary>
+    public async Task AddAsync(IContender store, CancellationToken cancellationToken)
+    {
+        string endpoints = EndpointList.Join(store.Endpoints);
+        progress.WriteLine($"filling and warming up {endpoints}");
+        string name = await store.PrepareAsync(plan, cancellationToken);
+        if (_entrants.Exists(other => other.Name == name)) name += $" at {endpoints}";
+        var entrant = new Entrant(name, store, ServerProcesses.Find(store.Endpoints));
+        _entrants.Add(entrant);
+        if (plan.WarmUp == TimeSpan.Zero) return;
+        await LoadAsync(entrant, LoadKind.Put, plan.Clients, plan.WarmUp * PutShareOfWarmUp, cancellationToken);
+        await LoadAsync(entrant, LoadKind.Get, plan.Clients, plan.WarmUp * (1 - PutShareOfWarmUp), cancellationToken);
+    }
+
+    /// <summary>Runs each load on each store in every round. Each round begins with another store.</summary>
+    public async Task<ComparisonReport> RunAsync(
+        int rounds, IReadOnlyList<int> callers, CancellationToken cancellationToken)
+    {
+        var report = new ComparisonReport();
+        for (int round = 0; round < rounds; round++)
+        {
+            int first = round % _entrants.Count;
+            foreach ((int clients, LoadKind kind, Entrant entrant) in
+                from clients in callers
+                from kind in new[] { LoadKind.Put, LoadKind.Get }
+                from entrant in _entrants[first..].Concat(_entrants[..first])
+                select (clients, kind, entrant))
+            {
+                ComparedRun run = await MeasureAsync(entrant, kind, clients, cancellationToken);
+                progress.WriteLine($"round {round + 1}, {run}");
+                report.Add(run);
+            }
+        }
+        return report;
+    }
+
+    private async Task<ComparedRun> MeasureAsync(
+        Entrant entrant, LoadKind kind, int clients, CancellationToken cancellationToken)
+    {
+        await LoadAsync(entrant, kind, clients, plan.Duration * LeadInShare, cancellationToken);
+        TimeSpan? serversBefore = entrant.Servers?.UsedTime();
+        TimeSpan clientBefore = Environment.CpuUsage.TotalTime;
+        Measurement measured = await LoadAsync(entrant, kind, clients, plan.Duration, cancellationToken);
+        TimeSpan client = Environment.CpuUsage.TotalTime - clientBefore;
+        TimeSpan servers = (entrant.Servers?.UsedTime() - serversBefore).GetValueOrDefault();
+        double operations = measured.PerSecond * plan.Duration.TotalSeconds;
+        return new ComparedRun(entrant.Name, kind, clients, measured,
+            CpuTimes.Each(servers, operations), CpuTimes.Each(client, operations));
+    }
+
+    private async Task<Measurement> LoadAsync(
+        Entrant entrant, LoadKind kind, int clients, TimeSpan duration, CancellationToken cancellationToken)
+    {
+        // With one seed, every run would begin with the keys that the previous one left in the caches.
+        LoadPlan load = plan with { Clients = clients, Duration = duration, WarmUp = TimeSpan.Zero, Seed = ++_seed };
+        Task<Measurement> run = kind == LoadKind.Put
+            ? entrant.Store.PutAsync(load, cancellationToken)
+            : entrant.Store.GetAsync(load, cancellationToken);
+        try
+        {
+            return await run.WaitAsync(duration + s_grace, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            throw new BenchException($"{entrant.Name} has not answered for {s_grace.TotalSeconds} s.");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using System.Net;
+using Npgsql;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>PostgreSQL with a synchronous standby. Callers share prepared statements: with 16 rows a statement, 256
+/// callers are 16 connections. Each row counts as one operation, with the latency of its statement.</summary>
+/// <param name="servers">The primary, then its standbys. The user and the database are named <c>bench</c>.</param>
+internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int rowsMax) : IContender, IDisposable
+{
+    private const int ConnectionsMax = 256;
+
+    // Free space in each page lets an update leave the index alone.
+    private const string CreateTable =
+        "create table if not exists pair (key bytea primary key, value bytea not null) with (fillfactor = 50)";
+
+    private const string OrUpdate = "on conflict (key) do update set value = excluded.value";
+    private const string PutOne = $"insert into pair values ($1, $2) {OrUpdate}";
+    private const string PutMany = $"insert into pair select unnest($1), unnest($2) {OrUpdate}";
+    private const string GetOne = "select value from pair where key = $1";
+    private const string GetMany = "select value, key from pair where key = any($1)";
+
+    private const string VersionIfDurable = """
+        select split_part(current_setting('server_version'), ' ', 1) from pg_stat_replication
+        where sync_state in ('sync', 'quorum') and current_setting('fsync') = 'on'
+            and current_setting('synchronous_commit') in ('on', 'remote_apply')
+        """;
+
+    private readonly NpgsqlDataSource _primary = NpgsqlDataSource.Create(new NpgsqlConnectionStringBuilder
+    {
+        Host = EndpointList.Text(servers[0]), Username = "bench", Database = "bench", MaxPoolSize = ConnectionsMax,
+        MaxAutoPrepare = 8, NoResetOnClose = true, Enlist = false, CommandTimeout = 0,
+        SslMode = SslMode.Disable, GssEncryptionMode = GssEncryptionMode.Disable,
+    });
+
+    public IReadOnlyList<DnsEndPoint> Endpoints => servers;
+
+    public async Task<string> PrepareAsync(LoadPlan plan, CancellationToken cancellationToken)
+    {
+        const int FillRows = 256;
+        object version = await QueryAsync(VersionIfDurable, cancellationToken) ?? throw new BenchException(
+            $"PostgreSQL at {EndpointList.Text(servers[0])} does not flush commits on itself and on a synchronous "
+            + "standby. Start it with Bench/postgresql-cluster, and name the primary first.");
+        await QueryAsync(CreateTable, cancellationToken);
+        byte[] value = plan.CreateValue();
+        foreach (byte[][] keys in Enumerable.Range(0, plan.Keys).Select(LoadKeys.Key).Chunk(FillRows))
+            await WriteAsync(keys, value, cancellationToken);
+        await QueryAsync("vacuum analyze pair", cancellationToken);
+        return $"PostgreSQL {version}, up to {rowsMax} row(s) a statement";
+    }
+
+    public Task<Measurement> PutAsync(LoadPlan plan, CancellationToken cancellationToken)
+    {
+        byte[] value = plan.CreateValue();
+        return RunAsync(plan, keys => WriteAsync(keys, value, cancellationToken), cancellationToken);
+    }
+
+    public Task<Measurement> GetAsync(LoadPlan plan, CancellationToken cancellationToken) =>
+        RunAsync(plan, keys => ReadAsync(keys, plan, cancellationToken), cancellationToken);
+
+    public void Dispose() => _primary.Dispose();
+
+    /// <summary>The most rows for a statement with which exactly one row for each caller is in flight.</summary>
+    internal static int RowsOf(LoadPlan plan, int rowsMax) =>
+        Enumerable.Range(1, Math.Min(rowsMax, plan.Keys)).Last(rows => plan.Clients % rows == 0);
+
+    /// <summary>Chooses different keys. All statements lock them in the same order, so none can deadlock.</summary>
+    internal static byte[][] ChooseKeys(LoadKeys keys, int rows, int connection, long statement)
+    {
+        var numbers = new SortedSet<int>();
+        for (long draw = statement * rows; numbers.Count < rows; draw++)
+            numbers.Add(keys.Choose(connection, draw).Number);
+        return [.. numbers.Select(LoadKeys.Key)];
+    }
+
+    internal async ValueTask ReadAsync(byte[][] keys, LoadPlan plan, CancellationToken cancellationToken)
+    {
+        await using NpgsqlCommand command = _primary.CreateCommand(keys.Length == 1 ? GetOne : GetMany);
+        command.Parameters.Add(Parameter(keys));
+        await using NpgsqlDataReader rows = await command.ExecuteReaderAsync(cancellationToken);
+        for (int row = 0; row < keys.Length; row++)
+            plan.CheckValue(await rows.ReadAsync(cancellationToken) ? rows.GetFieldValue<byte[]>(0).Length : null);
+    }
+
+    private async ValueTask WriteAsync(byte[][] keys, byte[] value, CancellationToken cancellationToken)
+    {
+        await using NpgsqlCommand command = _primary.CreateCommand(keys.Length == 1 ? PutOne : PutMany);
+        command.Parameters.Add(Parameter(keys));
+        command.Parameters.Add(Parameter([.. Enumerable.Repeat(value, keys.Length)]));
+        await command.ExecuteNonQueryAsync(cancellationToken);
+    }
+
+    private static NpgsqlParameter Parameter(byte[][] column) => column.Length == 1
+        ? new NpgsqlParameter<byte[]> { TypedValue = column[0] }
+        : new NpgsqlParameter<byte[][]> { TypedValue = column };
+
+    private async Task<Measurement> RunAsync(
+        LoadPlan plan, Func<byte[][], ValueTask> statement, CancellationToken cancellationToken)
+    {
+        int rows = RowsOf(plan, rowsMax);
+        var keys = new LoadKeys(plan.Keys, plan.Seed);
+        LoadResult statements = await LoadGenerator.RunAsync(
+            new LoadOptions { Clients = plan.Clients / rows, Duration = plan.Duration, WarmUp = plan.WarmUp },
+            (connection, number) => statement(ChooseKeys(keys, rows, connection, number)), cancellationToken);
+        return Measurement.From(statements with { Operations = statements.Operations * rows },
+            loadShare: null, busyShare: null, cpuMicroseconds: null);
+    }
+
+    private async Task<object?> QueryAsync(string query, CancellationToken cancellationToken)
+    {
+        await using NpgsqlCommand command = _primary.CreateCommand(query);
+        return await command.ExecuteScalarAsync(cancellationToken);
+    }
+}

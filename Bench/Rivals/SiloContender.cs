@@ -1,0 +1,24 @@
+using System.Net;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Our silos, called through an Orleans client in this process.</summary>
+internal sealed class SiloContender(IReadOnlyList<DnsEndPoint> gateways, MeasuredStore silos) : IContender
+{
+    public IReadOnlyList<DnsEndPoint> Endpoints => gateways;
+
+    public async Task<string> PrepareAsync(LoadPlan plan, CancellationToken cancellationToken)
+    {
+        byte[] value = plan.CreateValue();
+        await LoadRunner.FillAsync(plan, async (_, key) => await silos.Store.PutAsync(key, value), cancellationToken);
+        ClusterStatus status = await silos.Administration.GetStatusAsync(cancellationToken);
+        return $"Orleans.Raft, {status.Groups.Count} group(s)";
+    }
+
+    public Task<Measurement> PutAsync(LoadPlan plan, CancellationToken cancellationToken) =>
+        silos.PutAsync(plan, cancellationToken);
+
+    public Task<Measurement> GetAsync(LoadPlan plan, CancellationToken cancellationToken) => silos.RunAsync(
+        plan, async key => plan.CheckValue((await silos.Store.GetAsync(key))?.Length), cancellationToken);
+}

@@ -1,0 +1,81 @@
+using System.Net;
+using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Bench.Tests;
+
+public sealed class RivalTests
+{
+    private static readonly LoadPlan s_plan = new(256, TimeSpan.FromSeconds(1), TimeSpan.Zero, 257, 3, Seed: 1);
+
+    [Fact]
+    public void A_ratio_compares_runs_of_the_same_round_and_errors_are_counted()
+    {
+        var report = new ComparisonReport();
+        foreach ((string store, int rate) in
+            new[] { ("ours", 100), ("other", 10), ("other", 100), ("ours", 200), ("ours", 300), ("other", 50) })
+        {
+            var measured = new Measurement(rate, 1, 2, 3, Errors: rate == 10 ? 7 : 0, null, null, null, null);
+            report.Add(new ComparedRun(store, LoadKind.Put, 256, measured, null, null));
+        }
+        using var output = new StringWriter();
+        report.Write(output);
+        string[] row = output.ToString().Trim().Split('\n')[^1].Split('|', StringSplitOptions.TrimEntries);
+        Assert.Equal(["other", "50 (10 - 100)", "6.00 (2.00 - 10.00)"], row[1..4]);
+        Assert.Equal(["not measured", "7"], row[^3..^1]);
+        Assert.True(report.HasErrors);
+    }
+
+    [Theory]
+    [InlineData(256, 1000, 16)]
+    [InlineData(100, 1000, 10)]
+    [InlineData(1, 1000, 1)]
+    [InlineData(256, 5, 4)]
+    public void PostgreSQL_has_one_row_in_flight_for_each_caller(int callers, int keys, int rows) =>
+        Assert.Equal(rows, PostgresContender.RowsOf(s_plan with { Clients = callers, Keys = keys }, rowsMax: 16));
+
+    [Fact]
+    public void The_keys_of_a_statement_differ_and_have_a_fixed_order() => Assert.Equal(
+        Enumerable.Range(0, 16).Select(LoadKeys.Key), PostgresContender.ChooseKeys(new LoadKeys(16, 1), 16, 3, 5));
+
+    [PostgresFact]
+    public async Task PostgreSQL_is_measured_only_with_a_synchronous_standby()
+    {
+        await using PostgresServer primary = await PostgresServer.StartAsync();
+        await primary.ExecuteAsync("create role bench login in role pg_monitor", "create database bench owner bench");
+        using var rival = new PostgresContender([new DnsEndPoint("127.0.0.1", primary.Port)], rowsMax: 16);
+        await Assert.ThrowsAsync<BenchException>(() => rival.PrepareAsync(s_plan, default));
+
+        await using PostgresServer standby = await primary.StartStandbyAsync();
+        await primary.SetAsync("synchronous_standby_names", "*");
+        await PostgresServer.WaitUntilAsync("the standby is synchronous", async () => await primary.QueryAsync(
+            "postgres", "select count(*) from pg_stat_replication where sync_state = 'sync'") == "1");
+        await rival.PrepareAsync(s_plan, default);
+        Assert.Equal("257", await primary.QueryAsync("bench", "select count(*) from pair where length(value) = 3"));
+        await rival.ReadAsync([LoadKeys.Key(0), LoadKeys.Key(256)], s_plan, default);
+        await Assert.ThrowsAsync<InvalidDataException>(
+            async () => await rival.ReadAsync([LoadKeys.Key(0), LoadKeys.Key(257)], s_plan, default));
+    }
+
+    [Theory]
+    [InlineData("host")]
+    [InlineData("host:1,")]
+    [InlineData("host:99999")]
+    [InlineData("host:1/path")]
+    public void An_endpoint_must_be_a_host_and_a_port(string list) =>
+        Assert.Throws<BenchException>(() => EndpointList.Parse("--zookeeper", list));
+
+    [Fact]
+    public void The_times_of_a_process_include_the_kernel_and_ended_children() => Assert.Equal(
+        new ProcessTimes(ParentId: 7, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(12)),
+        ProcessTimes.Parse("9 (a) b) S 7 9 9 0 -1 4194304 85 0 0 0 100 200 400 800 20 0 1"));
+
+    [Fact]
+    public async Task A_start_counts_only_if_the_put_is_acknowledged()
+    {
+        Assert.NotNull((await StartCommand.PutAsync("cat", "OK\n", default)).FirstLineAfter);
+        BenchException refused = await Assert.ThrowsAsync<BenchException>(
+            () => StartCommand.PutAsync($"echo {ChildProcess.Quote("it's $down")}", "", default));
+        Assert.EndsWith("printed 'it's $down' instead of OK.", refused.Message);
+    }
+}
