@@ -68,6 +68,16 @@ public enum OperationKind : byte
     /// <summary>Asks the deciding group whether a transaction has committed. The answer is Ok if it has, and NotFound
     /// if it never will.</summary>
     Resolve = 20,
+
+    /// <summary>Without a session, and alone in its batch: changes nothing, but tells all replicas to pin or compare
+    /// their state at this entry.</summary>
+    Note = 21,
+
+    /// <summary>Writes rows of a backup with their versions.</summary>
+    Load = 22,
+
+    /// <summary>Makes the versions of later writes higher than a given one.</summary>
+    RaiseVersions = 23,
 }
 
 /// <summary>
@@ -78,6 +88,7 @@ public enum OperationKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Operation
 {
+    internal const OperationKind LastKind = OperationKind.RaiseVersions;
     internal const byte HasExpected = 1;
     internal const byte HasReplacement = 2;
 
@@ -163,7 +174,8 @@ public static partial class Operation
 
     /// <summary>Whether an operation belongs to no session.</summary>
     internal static bool IsUnsessioned(OperationKind kind) =>
-        kind is >= OperationKind.OpenSession and <= OperationKind.Thaw or OperationKind.Expire or OperationKind.Resolve;
+        kind is >= OperationKind.OpenSession and <= OperationKind.Thaw or OperationKind.Expire or OperationKind.Resolve
+            or OperationKind.Note;
 
     /// <summary>Whether nodes send an operation, without a session, to resolve an overdue transaction.</summary>
     internal static bool IsResolving(OperationKind? kind) =>
@@ -178,7 +190,7 @@ public static partial class Operation
 
     /// <summary>An operation's kind, from its first byte; null if it is empty or the kind is unknown.</summary>
     public static OperationKind? KindOf(ReadOnlySpan<byte> operation) =>
-        !operation.IsEmpty && operation[0] is >= (byte)OperationKind.Put and <= (byte)OperationKind.Resolve
+        !operation.IsEmpty && operation[0] is >= (byte)OperationKind.Put and <= (byte)LastKind
             ? (OperationKind)operation[0]
             : null;
 

@@ -27,6 +27,7 @@ public sealed class StoreMetrics : IDisposable
         Count("raft.elections", "{election}", StoreCount.Elections);
         Count("raft.leader_changes", "{change}", StoreCount.LeaderChanges);
         Count("raft.refused_messages", "{message}", StoreCount.RefusedMessages);
+        Count("raft.digest_mismatches", "{comparison}", StoreCount.DigestMismatches);
         Count("raft.snapshot_sent_bytes", "By", StoreCount.SnapshotSentBytes);
         Count("raft.snapshot_received_bytes", "By", StoreCount.SnapshotReceivedBytes);
         _meter.CreateObservableCounter("raft.sent_messages", () => Of(_node.SentMessages), "{message}");

@@ -12,6 +12,8 @@ internal interface IReplicaHost
     /// <summary>Time since the node started.</summary>
     TimeSpan Now { get; }
 
+    TimeProvider Time { get; }
+
     ReplicaOptions ReplicaOptions { get; }
 
     ILogger Logger { get; }
@@ -61,6 +63,9 @@ internal interface IReplicaHost
 
     /// <summary>The replica of a group that belongs on this node, or null.</summary>
     OwnReplica? FindOwn(GroupId group);
+
+    /// <summary>The replica of a group that is open on this node, or null.</summary>
+    Replica? Find(GroupId group);
 
     /// <summary>
     /// The cluster's <see cref="FeatureLevel"/>, as far as the node has heard: no group's may be higher.

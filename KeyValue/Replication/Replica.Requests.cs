@@ -47,5 +47,6 @@ public sealed partial class Replica
         _report.CountWrites(effects.Commands);
         if (effects.SplitOff is { } splitOff) NoteSplit(entry.Index, splitOff);
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
+        if (effects.Note is { } note) Maintenance.OnNote(note);
     }
 }

@@ -24,7 +24,7 @@ public sealed partial class Replica
     /// split-off replica.
     /// </summary>
     private bool IsIdle => _requests.IsIdle && Snapshots.IsIdle && _stall is null
-        && !SplitOffReplicas.NeedThisLog() && !AwaitsBase && State.Transactions.IsEmpty;
+        && !SplitOffReplicas.NeedThisLog() && !AwaitsBase && State.Transactions.IsEmpty && Maintenance.Digests.IsIdle;
 
     internal void RunTurn()
     {
@@ -67,7 +67,8 @@ public sealed partial class Replica
     {
         if (!_members.TakesFrom(from, sender, message) || AwaitsBase || Snapshots.TryHandle(from, message)) return;
         if (message is ReadIndexRequest) _silence.NoteAsked();
-        Core.Step(from, message, Now);
+        if (message is ReplicaDigest digest) Maintenance.Digests.OnDigest(from, digest);
+        else Core.Step(from, message, Now);
     }
 
     internal void OnPersisted(ulong number) => Core.PersistCompleted(number, Now);
@@ -87,6 +88,7 @@ public sealed partial class Replica
         _members.Tick();
         _campaigns.Tick(Core, Now);
         _changes.Tick();
+        Maintenance.Digests.Tick();
         if (Core.IsSilent && _expiry.NeedsWaking) Core.Wake(Now);
         if (Core.IsSilent) return;
         _clock.Advance();
@@ -247,6 +249,7 @@ public sealed partial class Replica
         _requests.Reads.Abandon();
         _changes.Abandon();
         Snapshots.Stop();
+        Maintenance.Stop();
         _stop.Complete();
     }
 

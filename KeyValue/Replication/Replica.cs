@@ -54,6 +54,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         _counters = new TurnCounters(host.Counters);
         _requests = new RequestServer(this, _inbox, _clock, _changes, _report, _counters);
         Level = new GroupLevel(this);
+        Maintenance = new ReplicaMaintenance(this);
         _lastSeen = SeenNow;
         _summary = Summarize();
         Host.Learn(State.Descriptor);
@@ -79,6 +80,8 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     internal SplitOffReplicas SplitOffReplicas { get; }
 
     internal GroupLevel Level { get; }
+
+    internal ReplicaMaintenance Maintenance { get; }
 
     internal ReplicaOptions Options => Host.ReplicaOptions;
 

@@ -63,4 +63,11 @@ internal static partial class ReplicaLog
     [LoggerMessage(26, LogLevel.Information, "{Node} {Group} {Replica}: installed snapshot {Last}")]
     public static partial void SnapshotInstalled(ILogger logger, NodeName node, GroupId group, ReplicaId replica,
         EntryId last);
+
+    [LoggerMessage(150, LogLevel.Error,
+        "{Node} {Group}: the data of the replica on {Other} differs from the majority's; removing it, to fill a new one")]
+    public static partial void RemovingOutvoted(ILogger logger, NodeName node, GroupId group, NodeName other);
+
+    [LoggerMessage(151, LogLevel.Error, "{Node} {Group}: the replicas' data differs at {Index}; `check` says more")]
+    public static partial void DigestsDiffer(ILogger logger, NodeName node, GroupId group, LogIndex index);
 }

@@ -50,6 +50,10 @@ public sealed record ReplicaOptions
     /// network would. Default 64 MiB.</summary>
     public long MaxInboxBytes { get; init; } = 64 << 20;
 
+    /// <summary>About how often the replicas of a group compare their data, at most 365 days. Zero: only when an
+    /// administrator asks. Default 10 minutes.</summary>
+    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
+
     /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
     public IReadOnlyList<string> Validate()
     {
@@ -73,6 +77,8 @@ public sealed record ReplicaOptions
         if (MaxPendingRequests < 1) problems.Add($"MaxPendingRequests is {MaxPendingRequests}; it must be at least 1.");
         if (MaxPendingBytes < 1) problems.Add($"MaxPendingBytes is {MaxPendingBytes}; it must be at least 1.");
         if (MaxInboxBytes < 1) problems.Add($"MaxInboxBytes is {MaxInboxBytes}; it must be at least 1.");
+        if (CheckInterval < TimeSpan.Zero || CheckInterval > TimeSpan.FromDays(365))
+            problems.Add($"CheckInterval is {CheckInterval}; it must be 0 to 365 days.");
         return problems;
     }
 }

@@ -36,12 +36,13 @@ internal sealed class RequestServer(
         if (request.Request.Kind != RequestKind.StaleRead) replica.KeepAwake();
         switch (request.Request.Kind)
         {
-            case RequestKind.Write: Propose(request); break;
+            case RequestKind.Write or RequestKind.Restore: Propose(request); break;
             // It has nothing to read from yet.
             case not RequestKind.Write when State.Descriptor.IsUnknown: replica.SendElsewhere(request); break;
             case RequestKind.LinearizableRead: Reads.Add(request); break;
             case RequestKind.LeaseRead when HasLease(): ServeRead(request); break;
             case RequestKind.LeaseRead: Reads.Add(request); break;
+            case RequestKind.Maintain: replica.Maintenance.OnRequest(request); break;
             case RequestKind.StaleRead: ServeRead(request); break;
             default: replica.Answer(request, GroupReply.Of(GroupReplyStatus.Malformed)); break;
         }
@@ -126,7 +127,8 @@ internal sealed class RequestServer(
             replica.SendElsewhere(request);
             return;
         }
-        if (!request.IsOwn && !MayPropose(batch.Span))
+        if (replica.Maintenance.Hold.TryHold(request)) return;
+        if (!request.IsOwn && !MayPropose(batch.Span, request.Request.Kind))
         {
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Malformed));
             return;
@@ -153,6 +155,7 @@ internal sealed class RequestServer(
         {
             case ProposeOutcome.Appended:
                 counters.CountProposal();
+                replica.Maintenance.Hold.NoteProposal();
                 _writes.Add(request, entry);
                 break;
             case ProposeOutcome.NotLeader:
@@ -168,17 +171,20 @@ internal sealed class RequestServer(
     /// Whether a client may propose this batch. Clients may neither write to the meta group nor send operations that
     /// are reserved for the leader.
     /// </summary>
-    private bool MayPropose(ReadOnlySpan<byte> batch) => replica.Group != GroupId.Meta
-        && CommandBatchReader.IsWellFormed(batch, State.Limits, out _, out _) && !IsLeadersOwn(batch);
+    private bool MayPropose(ReadOnlySpan<byte> batch, RequestKind kind) => replica.Group != GroupId.Meta
+        && CommandBatchReader.IsWellFormed(batch, State.Limits, out _, out _) && !IsReserved(batch, kind);
 
-    /// <summary>Only the leader itself moves the group's time, splits and merges it.</summary>
-    private static bool IsLeadersOwn(ReadOnlySpan<byte> batch)
+    /// <summary>Only the leader itself moves the group's time, splits and merges it. Only a restore sets
+    /// versions.</summary>
+    private static bool IsReserved(ReadOnlySpan<byte> batch, RequestKind kind)
     {
         var commands = new CommandBatchReader(batch);
         while (commands.MoveNext())
         {
-            if (commands.Session.IsNone
-                && Operation.KindOf(commands.Operation) >= OperationKind.AdvanceTime) return true;
+            OperationKind? operation = Operation.KindOf(commands.Operation);
+            if (commands.Session.IsNone && operation >= OperationKind.AdvanceTime) return true;
+            if (operation is OperationKind.Load or OperationKind.RaiseVersions && kind != RequestKind.Restore)
+                return true;
         }
         return false;
     }

@@ -41,7 +41,8 @@ internal sealed class RowExpiry(Replica replica, GroupClock clock)
         RaftNode core = replica.Core;
         if (_underWay is { } entry && entry.Term == core.Term && entry.Index > core.LastApplied) return;
         _underWay = null;
-        if (!IsDue) return;
+        if (!IsDue || replica.Maintenance.Hold.IsOn) return;
+        replica.Maintenance.Hold.NoteProposal();
         var command = new CommandBatchWriter();
         command.AddUnsessioned(Operation.Expire(DueUntil, MostRows));
         if (core.Propose(command.ToArray(), replica.Now, out entry) == ProposeOutcome.Appended) _underWay = entry;

@@ -37,7 +37,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
 
     /// <summary>
     /// Called after each turn. A silent follower watches its leader's node. A silent leader watches absent nodes, and
-    /// sets an alarm for the next row or watch that falls due.
+    /// sets an alarm for the next row, watch or comparison that falls due.
     /// </summary>
     public void Update()
     {
@@ -55,7 +55,9 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     private TimeSpan? NextAt()
     {
         TimeSpan? due = replica.Faults.Has(FaultPoint.SilentGroupMissesDeadline) ? null : expiry.NextAt;
-        return due is null || changes.NextAt < due ? changes.NextAt : due;
+        return Earlier(Earlier(due, changes.NextAt), replica.Maintenance.Digests.NextAt);
+
+        static TimeSpan? Earlier(TimeSpan? one, TimeSpan? other) => one is null || other < one ? other : one;
     }
 
     private void Watch(NodeName[] nodes)

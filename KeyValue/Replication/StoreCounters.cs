@@ -27,4 +27,5 @@ internal enum StoreCount
     RefusedMessages,
     SnapshotSentBytes,
     SnapshotReceivedBytes,
+    DigestMismatches,
 }

@@ -24,6 +24,12 @@ public enum RequestKind : byte
 
     /// <summary>A <c>WatchRequest</c>: answered when there is a change to tell, or after a while.</summary>
     Watch = 5,
+
+    /// <summary>A step of a backup or of a comparison of replicas. For administrators.</summary>
+    Maintain = 6,
+
+    /// <summary>A command batch that may hold the writes of a restore. For administrators.</summary>
+    Restore = 7,
 }
 
 /// <summary>A batch for one group.</summary>

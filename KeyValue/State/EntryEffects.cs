@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// The step of a merge that the entry took, if that changed anything; <see cref="GroupState.Merges"/> tells the rest.
 /// </param>
 internal readonly record struct EntryEffects(
-    int Commands, GroupStateSnapshot? SplitOff = null, OperationKind? MergeStep = null);
+    int Commands, GroupStateSnapshot? SplitOff = null, OperationKind? MergeStep = null, ReplicaNote? Note = null);
 
 /// <summary>A row that an entry changed.</summary>
 /// <param name="Key">The key. Neither it nor the value ever changes.</param>

@@ -23,7 +23,7 @@ public sealed partial class GroupState
     /// <summary>Takes the next version. All rows that one command changes share it.</summary>
     private ulong TakeVersion() => Level.Number >= FeatureLevel.Versions ? ++_lastVersion : 0;
 
-    private static ulong VersionOf(RowMark mark) => Math.Max(mark.Version, FirstVersion);
+    internal static ulong VersionOf(RowMark mark) => Math.Max(mark.Version, FirstVersion);
 
     private void ApplyLevel(in LogEntry entry)
     {
@@ -52,7 +52,7 @@ public sealed partial class GroupState
         ParsedOperation operation = ParsedOperation.Parse(bytes, Limits, out status);
         if (operation.Kind < OperationKind.Transaction) return operation;
         if (Operation.LevelOf(operation.Kind) > Level.Number) status = AnswerStatus.Malformed;
-        else if (operation.Kind > OperationKind.Resolve)
+        else if (operation.Kind > Operation.LastKind)
         {
             Invariant.Fail($"{Descriptor.Group}: the log holds a command of kind {(byte)operation.Kind}, which version "
                 + $"{FeatureLevel.Highest.Program} of this program does not know. "

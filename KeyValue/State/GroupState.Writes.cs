@@ -17,6 +17,10 @@ public sealed partial class GroupState
                 return Transact(in operation);
             case var kind when Operation.IsUnsessioned(kind):
                 return AnswerStatus.Malformed;
+            case OperationKind.Load:
+                return Load(in operation);
+            case OperationKind.RaiseVersions:
+                return RaiseVersions(in operation);
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }

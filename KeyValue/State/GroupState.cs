@@ -176,6 +176,7 @@ public sealed partial class GroupState
                 : null;
             if (alone is >= OperationKind.Freeze and <= OperationKind.Thaw)
                 return ApplyMerge(commands.Operation, answers);
+            if (alone == OperationKind.Note) return ApplyNote(commands.Operation, answers);
             if (IsFrozen) AnswerFrozen(in commands, answers, answersStart);
             else if (alone == OperationKind.Split) return new EntryEffects(1, ApplySplit(commands.Operation, answers));
             else if (commands.Session.IsNone) ApplyUnsessioned(commands.Operation, answers);

@@ -76,4 +76,5 @@ internal enum MessageType : byte
     ReplicaRemoved = 16,
     FallSilent = 17,
     FallenSilent = 18,
+    ReplicaDigest = 19,
 }

@@ -148,12 +148,20 @@ public sealed class FrameWriter
                 WriteVarint(m.Index.Value);
                 break;
             case SnapshotChunk m: WriteChunk(m); break;
+            case ReplicaDigest m: WriteDigest(m); break;
             case ReplicaRemoved m: WriteVarint(m.ConfigurationVersion); break;
             case SnapshotChunkReply m:
                 WriteEntryId(m.Snapshot);
                 WriteSigned(m.NextOffsetBytes);
                 break;
         }
+    }
+
+    private void WriteDigest(ReplicaDigest digest)
+    {
+        WriteVarint(digest.Index.Value);
+        WriteVarint(digest.Digest);
+        WriteBool(digest.IsReply);
     }
 
     private static MessageType TypeOf(RaftMessage message) => message switch
@@ -174,6 +182,7 @@ public sealed class FrameWriter
         SnapshotChunk => MessageType.SnapshotChunk,
         SnapshotChunkReply => MessageType.SnapshotChunkReply,
         ReplicaRemoved => MessageType.ReplicaRemoved,
+        ReplicaDigest => MessageType.ReplicaDigest,
         FallSilent => MessageType.FallSilent,
         FallenSilent => MessageType.FallenSilent,
         _ => throw new ArgumentException($"{message.GetType().Name} has no encoding.", nameof(message)),

@@ -382,4 +382,12 @@ internal enum FaultPoint
     /// <summary>A row expires while it is locked.
     /// Breaks: a key of a prepared part does not change, and a prepared write is not passed by a read.</summary>
     LockedRowExpires,
+
+    /// <summary>A leader pins its image for a backup although it has accepted writes since the hold began.
+    /// Breaks: a backup holds the writes that all leaders had accepted at one moment, and every transaction whole.</summary>
+    ImagePinnedAfterWrites,
+
+    /// <summary>A backup leaves out the prepared writes of a committed transaction.
+    /// Breaks: a backup holds the writes that all leaders had accepted at one moment, and every transaction whole.</summary>
+    BackupDropsPreparedWrites,
 }

@@ -130,3 +130,8 @@ public sealed record ReplicaRemoved(Term Term, ulong ConfigurationVersion) : Raf
 /// snapshot.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotChunkReply(Term Term, EntryId Snapshot, long NextOffsetBytes) : RaftMessage(Term);
+
+/// <summary>The digest of the sender's state after the entry with this term and index; handled by the driver.</summary>
+/// <param name="IsReply">False asks the receiver for its own digest.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ReplicaDigest(Term Term, LogIndex Index, ulong Digest, bool IsReply) : RaftMessage(Term);

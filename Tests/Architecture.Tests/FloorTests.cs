@@ -9,7 +9,7 @@ public sealed class FloorTests
         "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its words.
         "Requests", "Transport", "Liveness", "Replication",                      // One replica.
         "Formation", "Placement", "Control", "Nodes",                            // The cluster.
-        "Routing", "Client",                                                     // What applications call.
+        "Routing", "Client", "Maintenance",                                      // What applications call.
     ];
 
     public static TheoryData<string> Projects => [.. Repository.ProjectFolders()];

@@ -32,6 +32,7 @@ public sealed class Simulation
     private readonly List<string> _violations = [];
     private readonly ClientProcesses _processes;
     private readonly TransactionClients _transactions;
+    private readonly BackupClient _backups;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -74,6 +75,7 @@ public sealed class Simulation
         _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers);
         _processes = new ClientProcesses(_cluster);
         _transactions = new TransactionClients(_cluster, _workload);
+        _backups = new BackupClient(_cluster, NoteViolation);
         _faults = new FaultInjector(_cluster, _schedule, _trace, _invariants, _workload, _processes, NoteViolation,
             TimeSpan.FromMilliseconds(_random.Next(4)));
     }
@@ -119,6 +121,8 @@ public sealed class Simulation
         TimeSpan end = _cluster.Time.Now + _options.Duration;
         _faults.Begin();
         List<Running<bool>> running = StartClients(end);
+        // Backups keep groups from falling silent, so most seeds take none.
+        if (_options.Seed % 3 == 0) running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
         RunUntil(() => running.All(client => client.HasEnded), TimeSpan.FromSeconds(60), "all clients ended");
@@ -273,7 +277,11 @@ public sealed class Simulation
         Moves = _invariants.Moves,
         Faults = _faults.Counts,
         Situations = _invariants.Situations.Counts,
-        TransactionWork = _transactions.CountWork(),
+        TransactionWork = new Dictionary<string, int>(_transactions.CountWork())
+        {
+            ["backups"] = _backups.Backups,
+            ["comparisons"] = _backups.Comparisons,
+        },
         FramesDelivered = _cluster.Network.Delivered,
         FramesDropped = _cluster.Network.Dropped,
         WritesAcknowledged = _clients.Sum(client => client.WritesAcknowledged),

@@ -221,7 +221,8 @@ public sealed partial class StoreCluster : IStoreConnection
 
     private async Task<GroupReply> ExecuteAsync(RouteTable routes, GroupId group, GroupRequest request)
     {
-        if (request.Kind != RequestKind.Write && _random.NextDouble() < ReadsAnywhere)
+        if (request.Kind is not (RequestKind.Write or RequestKind.Maintain or RequestKind.Restore)
+            && _random.NextDouble() < ReadsAnywhere)
         {
             if (routes.Routes.Ranges.Find(group) is not { Replicas: var replicas })
                 return GroupReply.Of(GroupReplyStatus.Unavailable);

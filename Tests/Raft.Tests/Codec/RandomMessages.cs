@@ -3,7 +3,7 @@ namespace Orleans.Raft.Core.Tests;
 /// <summary>Messages with random contents, small and extreme numbers among them.</summary>
 internal static class RandomMessages
 {
-    public const int Kinds = 18;
+    public const int Kinds = 19;
 
     public static MessageAddress Address(ref SplitMix64 random) =>
         new(new GroupId((uint)Number(ref random)), new ReplicaId(Number(ref random)),
@@ -32,6 +32,7 @@ internal static class RandomMessages
             14 => new ReplicaRemoved(term, Number(ref random)),
             15 => new FallSilent(term, EntryId(ref random), Number(ref random)),
             16 => new FallenSilent(term, Number(ref random)),
+            17 => new ReplicaDigest(term, Index(ref random), Number(ref random), random.NextBelow(2) == 0),
             _ => new SnapshotChunkReply(term, EntryId(ref random), (long)random.NextBelow(1_000) - 1),
         };
     }

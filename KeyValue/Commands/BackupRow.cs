@@ -1,0 +1,80 @@
+using System.ComponentModel;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>A row as a backup holds it. Backups order rows by key, and then by column family.</summary>
+/// <param name="Version">0 says that the row was deleted.</param>
+/// <param name="TimeToLiveMilliseconds">The time that the row has left; 0 if it has no deadline.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct BackupRow(
+    ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version,
+    long TimeToLiveMilliseconds)
+{
+    public bool IsDeletion => Version == 0;
+
+    /// <summary>An upper bound for the encoded size.</summary>
+    internal int MostBytes => Key.Length + Value.Length + 32;
+
+    /// <summary>Negative if this row comes before the other, 0 if both have the same key and family.</summary>
+    public int CompareKeys(in BackupRow other) =>
+        Key.Span.SequenceCompareTo(other.Key.Span) is var order and not 0 ? order : (int)Family - (int)other.Family;
+
+    /// <summary>Takes the first row off encoded rows. Its key and value point into them.</summary>
+    /// <exception cref="InvalidDataException">The bytes do not begin with a row.</exception>
+    public static BackupRow Take(ref ReadOnlyMemory<byte> rows)
+    {
+        var reader = new ByteReader(rows.Span);
+        if (!EncodedRow.TryRead(ref reader, out EncodedRow row)) throw new InvalidDataException("a row is malformed");
+        int end = rows.Length - reader.Rest.Length, value = end - row.Value.Length;
+        var taken = new BackupRow(
+            row.Family, rows[(value - row.Key.Length)..value], rows[value..end], row.Version, row.TimeToLiveMilliseconds);
+        rows = rows[end..];
+        return taken;
+    }
+
+    /// <remarks>Invariant: this layout never changes, because logs and backup files hold it.</remarks>
+    internal void Write(ByteBuffer buffer)
+    {
+        buffer.Byte((byte)Family);
+        buffer.Varint((ulong)Version);
+        buffer.Varint((ulong)TimeToLiveMilliseconds);
+        buffer.Varint((ulong)Key.Length);
+        buffer.Varint((ulong)Value.Length);
+        buffer.Bytes(Key.Span);
+        buffer.Bytes(Value.Span);
+    }
+}
+
+/// <summary>Encodes rows for <see cref="BackupRow.Take"/>. Reusable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class BackupRowWriter
+{
+    private readonly ByteBuffer _buffer = new();
+
+    public ReadOnlyMemory<byte> Written => _buffer.WrittenMemory;
+
+    public void Add(in BackupRow row) => row.Write(_buffer);
+
+    public void Reset() => _buffer.Clear();
+}
+
+/// <summary>A <see cref="BackupRow"/> inside its bytes.</summary>
+internal ref struct EncodedRow
+{
+    public ColumnFamily Family;
+    public long Version;
+    public long TimeToLiveMilliseconds;
+    public ReadOnlySpan<byte> Key;
+    public ReadOnlySpan<byte> Value;
+
+    public static bool TryRead(scoped ref ByteReader reader, out EncodedRow row)
+    {
+        row = default;
+        if (!reader.TryByte(out byte family) || family > (byte)ColumnFamily.Write) return false;
+        row.Family = (ColumnFamily)family;
+        return reader.TryPositive(out row.Version) && reader.TryPositive(out row.TimeToLiveMilliseconds)
+            && row.TimeToLiveMilliseconds <= FoundVersion.MaxMilliseconds
+            && reader.TryVarint(out ulong keyBytes) && reader.TryVarint(out ulong valueBytes) && keyBytes > 0
+            && reader.TryBytes(keyBytes, out row.Key) && reader.TryBytes(valueBytes, out row.Value);
+    }
+}

@@ -1,0 +1,31 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>The writes of a restore.</content>
+public static partial class Operation
+{
+    /// <summary>The highest version to which a restore may raise a group. It leaves room for all later writes.</summary>
+    internal const long MaxVersionFloor = long.MaxValue / 2;
+
+    /// <inheritdoc cref="OperationKind.RaiseVersions"/>
+    /// <param name="range">The group must own all of it.</param>
+    internal static byte[] RaiseVersions(long floor, KeyRange range)
+    {
+        ByteBuffer buffer = Start(OperationKind.RaiseVersions);
+        buffer.Varint((ulong)floor);
+        buffer.Block(range.Start.Span);
+        buffer.Block(range.End.Span);
+        return buffer.ToArray();
+    }
+
+    /// <inheritdoc cref="OperationKind.Load"/>
+    /// <param name="floor">A stored row with a higher version was written after the restore began, and stays.</param>
+    /// <param name="scratch">A buffer to work in.</param>
+    internal static byte[] Load(long floor, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch)
+    {
+        scratch.Clear();
+        scratch.Byte((byte)OperationKind.Load);
+        scratch.Varint((ulong)floor);
+        foreach (ref readonly BackupRow row in rows) row.Write(scratch);
+        return scratch.ToArray();
+    }
+}

@@ -1,0 +1,54 @@
+using System.ComponentModel;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Compares and combines ordered streams of rows, with one row of each in memory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class BackupRows
+{
+    /// <summary>Times to live are measured by different clocks, so a smaller difference is no change.</summary>
+    private const int ToleranceMilliseconds = 500;
+
+    /// <summary>The rows and deletions that turn one state into another.</summary>
+    public static IAsyncEnumerable<BackupRow> Changes(
+        IAsyncEnumerable<BackupRow> before, IAsyncEnumerable<BackupRow> after) =>
+        JoinAsync(before, after, static (old, row) =>
+            row is null ? new BackupRow(old!.Value.Family, old.Value.Key, default, 0, 0)
+            : old is not null && AreSame(old.Value, row.Value) ? null
+            : row);
+
+    /// <summary>The state that <see cref="Changes"/> lead to.</summary>
+    public static IAsyncEnumerable<BackupRow> Apply(
+        IAsyncEnumerable<BackupRow> before, IAsyncEnumerable<BackupRow> changes) =>
+        JoinAsync(before, changes, static (old, change) => change is { IsDeletion: true } ? null : change ?? old);
+
+    /// <summary>The same rows with less time left. None is dropped: only the store decides that a row has expired.
+    /// </summary>
+    public static IAsyncEnumerable<BackupRow> Age(IAsyncEnumerable<BackupRow> rows, TimeSpan time)
+    {
+        long passed = Math.Max(0, (long)time.TotalMilliseconds);
+        return rows.Select(row => row.TimeToLiveMilliseconds == 0
+            ? row
+            : row with { TimeToLiveMilliseconds = Math.Max(1, row.TimeToLiveMilliseconds - passed) });
+    }
+
+    private static bool AreSame(in BackupRow one, in BackupRow other) =>
+        one.Version == other.Version && one.Value.Span.SequenceEqual(other.Value.Span)
+        && (one.TimeToLiveMilliseconds == 0) == (other.TimeToLiveMilliseconds == 0)
+        && Math.Abs(one.TimeToLiveMilliseconds - other.TimeToLiveMilliseconds) <= ToleranceMilliseconds;
+
+    /// <param name="choose">Gets the rows of both sides with one key and family; null for a side without one.</param>
+    private static async IAsyncEnumerable<BackupRow> JoinAsync(IAsyncEnumerable<BackupRow> first,
+        IAsyncEnumerable<BackupRow> second, Func<BackupRow?, BackupRow?, BackupRow?> choose)
+    {
+        await using IAsyncEnumerator<BackupRow> left = first.GetAsyncEnumerator(), right = second.GetAsyncEnumerator();
+        bool hasLeft = await left.MoveNextAsync(), hasRight = await right.MoveNextAsync();
+        while (hasLeft || hasRight)
+        {
+            int order = !hasLeft ? 1 : !hasRight ? -1 : left.Current.CompareKeys(right.Current);
+            if (choose(order <= 0 ? left.Current : null, order >= 0 ? right.Current : null) is { } row) yield return row;
+            if (order <= 0) hasLeft = await left.MoveNextAsync();
+            if (order >= 0) hasRight = await right.MoveNextAsync();
+        }
+    }
+}

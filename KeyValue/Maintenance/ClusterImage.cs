@@ -1,0 +1,116 @@
+using System.ComponentModel;
+using System.Runtime.CompilerServices;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>All rows of a cluster as of one moment. The replicas keep them until they are read or this is disposed of.
+/// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ClusterImage : IAsyncDisposable
+{
+    /// <summary>Attempts go on for this many of the client's timeouts.</summary>
+    private const int Timeouts = 4;
+    private static readonly TimeSpan AttemptPause = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan KeepPeriod = PinnedImages.Lifetime / 6;
+
+    private readonly KvClient _client;
+    private readonly ulong _id;
+    private readonly ImageSummary[] _images;
+    private readonly ITimer _keeper;
+    private volatile int _readGroups;
+
+    private ClusterImage(KvClient client, ImageCut cut, ImageSummary[] images)
+    {
+        (_client, _id, _images, Moment) = (client, cut.Id, images, cut.Moment);
+        _keeper = client.Time.CreateTimer(
+            _ => Task.Factory.StartNew(() => TellUnreadAsync(MaintenanceStep.Keep), CancellationToken.None,
+                TaskCreationOptions.DenyChildAttach, client.Scheduler),
+            null, KeepPeriod, KeepPeriod);
+    }
+
+    /// <summary>When the image was taken, by the client's clock.</summary>
+    public DateTimeOffset Moment { get; }
+
+    /// <summary>No row had a higher version until then, not even a deleted one.</summary>
+    public long HighestVersion => _images.Max(image => image.LastVersion);
+
+    /// <summary>Takes an image. Writes pause for two round trips to the nodes.</summary>
+    /// <exception cref="UnavailableException">No attempt succeeded in time.</exception>
+    /// <exception cref="UpgradeNeededException">Some node runs a version without backups.</exception>
+    public static async Task<ClusterImage> TakeAsync(KvClient client, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        TimeSpan deadline = client.Now + (Timeouts * client.Options.Timeout);
+        for (int failures = 1; ; failures++)
+        {
+            await client.PrepareMaintenanceAsync("A backup or restore", cancellationToken);
+            var cut = new ImageCut(client, cancellationToken);
+            try
+            {
+                return new ClusterImage(client, cut, await cut.RunAsync());
+            }
+            catch (UnavailableException failure)
+            {
+                if (client.Now >= deadline)
+                    throw new UnavailableException($"The groups could not be read at one moment ({failure.Message}). "
+                        + "See `status`, and try again, from a machine near the nodes.");
+            }
+            await Task.Delay(AttemptPause, client.Time, cancellationToken);
+            // The jitter keeps two backups from spoiling each other's attempts for ever.
+            await client.BackOffAsync(failures);
+        }
+    }
+
+    /// <summary>Reads all rows, by key and then by family. Call it only once.</summary>
+    /// <exception cref="UnavailableException">A group does not answer, or has lost its image.</exception>
+    public async IAsyncEnumerable<BackupRow> ReadAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        // A commit record stays until all parts are finished, so a prepared part without one had not committed.
+        HashSet<TransactionId> committed = [.. _images.SelectMany(image => image.Committed)];
+        List<BackupRow> rows = [];
+        List<Task> drops = [];
+        foreach (ImageSummary image in _images)
+        {
+            GroupId group = image.Descriptor.Group;
+            var read = new MaintenanceRequest(MaintenanceStep.Read, _id)
+            {
+                Committed = [.. image.Prepared.Where(committed.Contains)],
+            };
+            Task<ReadOnlyMemory<byte>> next = ReadPageAsync(group, read, cancellationToken);
+            while (await next is { IsEmpty: false } page)
+            {
+                rows.Clear();
+                while (!page.IsEmpty) rows.Add(BackupRow.Take(ref page));
+                next = ReadPageAsync(group, read with { After = (rows[^1].Key, rows[^1].Family) }, cancellationToken);
+                foreach (BackupRow row in rows) yield return row;
+            }
+            _readGroups++;
+            drops.Add(_client.TellAsync([group], new MaintenanceRequest(MaintenanceStep.Drop, _id)));
+        }
+        await Tasks.AwaitAllAsync(drops);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _keeper.DisposeAsync();
+        await TellUnreadAsync(MaintenanceStep.Drop);
+    }
+
+    private Task TellUnreadAsync(MaintenanceStep step) => _client.TellAsync(
+        _images.Skip(_readGroups).Select(image => image.Descriptor.Group), new MaintenanceRequest(step, _id));
+
+    private async Task<ReadOnlyMemory<byte>> ReadPageAsync(
+        GroupId group, MaintenanceRequest read, CancellationToken token)
+    {
+        try
+        {
+            return (await _client.AskAsync(group, read, token)).Answers;
+        }
+        catch (UnavailableException failure)
+        {
+            throw new UnavailableException($"Not all rows could be read ({failure.Message}). Run the command again.");
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Writes rows with the versions that they bring, whatever groups own them.</summary>
+/// <param name="floor">All other writes get higher versions, and their rows are not overwritten.</param>
+internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
+{
+    /// <summary>Arrays of this size stay out of the large object heap.</summary>
+    private const int LoadBytes = 80 << 10;
+
+    /// <summary>A client has one batch on its way to a group, so each load that is under way has its own.</summary>
+    private const int Lanes = 16;
+
+    private readonly List<Lane> _lanes = [];
+    private int _loads;
+
+    /// <summary>Raises the versions in all groups to the floor.</summary>
+    public async Task RaiseVersionsAsync()
+    {
+        KvClient sender = (await NextLaneAsync()).Client;
+        TimeSpan deadline = sender.NextDeadline();
+        for (byte[] start = []; ;)
+        {
+            GroupDescriptor owner = sender.Ranges!.Find(start.AsSpan());
+            byte[] raise = Operation.RaiseVersions(floor, new KeyRange(start, owner.End));
+            if (!await TrySendAsync(sender, owner.Group, raise, deadline)) continue;
+            if (owner.End.Length == 0) return;
+            (start, deadline) = (owner.End, sender.NextDeadline());
+        }
+    }
+
+    public async Task LoadAsync(IAsyncEnumerable<BackupRow> rows)
+    {
+        int mostBytes = Math.Min(LoadBytes, client.Limits.MaxBatchBytes), bytes = 0;
+        Lane lane = await NextLaneAsync();
+        await foreach (BackupRow row in rows)
+        {
+            if (bytes > 0 && bytes + row.MostBytes > mostBytes)
+            {
+                lane.Work = SendAsync(lane);
+                (lane, bytes) = (await NextLaneAsync(), 0);
+            }
+            lane.Rows.Add(row);
+            bytes += row.MostBytes;
+        }
+        lane.Work = SendAsync(lane);
+        await Tasks.AwaitAllAsync([.. _lanes.Select(each => each.Work)]);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (Lane lane in _lanes) await lane.Client.DisposeAsync();
+    }
+
+    private async Task<Lane> NextLaneAsync()
+    {
+        if (_lanes.Count < Lanes)
+        {
+            // Snapshots and splits hold a group up for longer than an application would wait.
+            KvClientOptions options = client.Options with { Timeout = 4 * client.Options.Timeout };
+            var sender = new KvClient(
+                new RestoreConnection(client.Connection), client.Time, client.Scheduler, options, client.NextRandom());
+            sender.Learn(new StoreRoutes(client.Ranges!, client.Limits));
+            _lanes.Add(new Lane(sender));
+        }
+        Lane lane = _lanes[_loads++ % Lanes];
+        await lane.Work;
+        return lane;
+    }
+
+    private async Task SendAsync(Lane lane)
+    {
+        TimeSpan deadline = lane.Client.NextDeadline();
+        while (lane.Rows.Count > 0)
+        {
+            GroupDescriptor owner = lane.Client.Ranges!.Find(lane.Rows[0].Key.Span);
+            int count = 1 + lane.Rows.FindLastIndex(row => owner.Contains(row.Key.Span));
+            byte[] load = Operation.Load(floor, CollectionsMarshal.AsSpan(lane.Rows)[..count], lane.Scratch);
+            if (!await TrySendAsync(lane.Client, owner.Group, load, deadline)) continue;
+            lane.Rows.RemoveRange(0, count);
+            deadline = lane.Client.NextDeadline();
+        }
+    }
+
+    /// <summary>Returns false if the keys have moved or are locked.</summary>
+    private async Task<bool> TrySendAsync(KvClient sender, GroupId group, byte[] operation, TimeSpan deadline)
+    {
+        OperationAnswer answer = await sender.SendWrite(group, operation, deadline, canMove: false, token);
+        if (answer.Status == AnswerStatus.Ok) return true;
+        if (answer.Status != AnswerStatus.WrongRange) throw KvClient.Refused(answer.Status);
+        await sender.RefreshRoutesAsync(deadline);
+        return false;
+    }
+
+    private sealed record Lane(KvClient Client)
+    {
+        public List<BackupRow> Rows { get; } = [];
+
+        public ByteBuffer Scratch { get; } = new();
+
+        public Task Work { get; set; } = Task.CompletedTask;
+    }
+
+    /// <summary>Sends a client's writes as an administrator's.</summary>
+    private sealed class RestoreConnection(IStoreConnection inner) : IStoreConnection
+    {
+        public ValueTask<StoreRoutes?> GetRoutesAsync() => inner.GetRoutesAsync();
+
+        public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
+            inner.ExecuteAsync(group, request with { Kind = RequestKind.Restore });
+    }
+}

@@ -1,0 +1,121 @@
+using System.Buffers;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Compares this replica's state with the others' at the same entry. A replica that differs from a majority stops, and
+/// the leader removes it, so that the controller adds a new one. Belongs to the replica's turn.
+/// </summary>
+/// <remarks>The digest reads the stored rows. One that writes update would cost every put, and miss damaged memory.
+/// </remarks>
+internal sealed class DigestExchange(Replica replica)
+{
+    /// <summary>How much one turn reads, so that requests are served in between.</summary>
+    private const int SliceBytes = 128 << 10;
+    private const int MostSends = 10;
+    private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
+
+    private readonly TurnTimer _resend = new(replica);
+
+    // Every replica remembers them, because any one may become the leader that has to remove them.
+    private readonly List<ReplicaPlacement> _outvoted = [];
+    private GroupComparison? _comparison;
+    private Term _term;
+    private TimeSpan _begunAt = replica.Now;
+
+    /// <summary>The entry of the latest comparison; null if there was none.</summary>
+    public LogIndex? Index => _comparison?.Index;
+
+    public bool IsIdle => _outvoted.Count == 0;
+
+    /// <summary>When a leader starts the next comparison. Groups differ in this, so that few compare at once.</summary>
+    public TimeSpan? NextAt => replica.Options.CheckInterval == TimeSpan.Zero || !replica.Maintenance.CanPropose
+        ? null
+        : _begunAt + (replica.Options.CheckInterval * (0.75 + (replica.Group.Value * 0.309 % 0.5)));
+
+    private ulong? Own => _comparison?.DigestOf(replica.Id);
+
+    private bool IsOutvoted => _outvoted.Exists(outvoted => outvoted.Id == replica.Id);
+
+    public void Tick()
+    {
+        if (!IsIdle) RemoveOutvoted();
+        if (NextAt is not { } due || replica.Now < due) return;
+        _begunAt = replica.Now;
+        bool isReading = _comparison?.Missing.Any(member => member.Id == replica.Id) == true;
+        if (!isReading) _ = replica.ProposeOwn(new ReplicaNote(NoteKind.Compare).Encode());
+    }
+
+    /// <summary>Begins a comparison at the entry that was just applied, in place of an earlier one.</summary>
+    public void Begin()
+    {
+        GroupState state = replica.State;
+        _resend.Cancel();
+        _begunAt = replica.Now;
+        _term = state.LastApplied.Term;
+        _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
+        ReadLater(_comparison, new GroupStateEncoder(state.Snapshot().ForMerge()), digest: 0);
+    }
+
+    /// <summary>Ignores a digest that comes before this replica has its own: it asks for all others then.</summary>
+    public void OnDigest(ReplicaId from, ReplicaDigest message)
+    {
+        if (message.Index != Index || message.Term != _term || Own is not { } own) return;
+        if (!message.IsReply) replica.Send(from, message with { Digest = own, IsReply = true });
+        bool agreed = _comparison!.AllAgree;
+        if (!_comparison.TryAdd(from, message.Digest) || _comparison.AllAgree) return;
+        if (agreed)
+        {
+            ReplicaLog.DigestsDiffer(replica.Logger, replica.Host.Name, replica.Group, message.Index);
+            replica.Host.Counters.Add(StoreCount.DigestMismatches, 1);
+        }
+        _outvoted.AddRange([.. _comparison.Outvoted.Except(_outvoted)]);
+        if (IsOutvoted)
+        {
+            Send(MostSends);
+            throw new ReplicaStoppedException(
+                $"its data differs from that of the other replicas at {Index}; the group replaces it");
+        }
+        if (!IsIdle) replica.Core.Wake(replica.Now);
+    }
+
+    public byte[] Report() => _comparison!.Encode(expectsMore: _comparison.Missing.Any(
+        member => member.Id == replica.Id || !replica.Host.Liveness.IsSuspected(member.Node)));
+
+    private void ReadLater(GroupComparison comparison, GroupStateEncoder content, uint digest) =>
+        replica.Post(new ContinuationInput(_ => ReadSlice(comparison, content, digest)));
+
+    private void ReadSlice(GroupComparison comparison, GroupStateEncoder content, uint digest)
+    {
+        if (comparison != _comparison) return;
+        byte[] slice = ArrayPool<byte>.Shared.Rent(SliceBytes);
+        int filled = content.Fill(slice.AsSpan(0, SliceBytes));
+        digest = Crc32C.Append(digest, slice.AsSpan(0, filled));
+        ArrayPool<byte>.Shared.Return(slice);
+        if (filled == SliceBytes) ReadLater(comparison, content, digest);
+        else if (comparison.TryAdd(replica.Id, digest)) Send(MostSends);
+    }
+
+    /// <summary>An outvoted replica goes on sending after it has stopped: the others need its digest to replace it.
+    /// </summary>
+    private void Send(int times)
+    {
+        if (!replica.Storage.IsCurrent || (replica.StopReason is not null && !IsOutvoted)) return;
+        IEnumerable<ReplicaPlacement> members = IsOutvoted ? _comparison!.Descriptor.Replicas : _comparison!.Missing;
+        ReplicaId[] others = [.. members.Select(member => member.Id).Where(id => id != replica.Id)];
+        foreach (ReplicaId other in others)
+            replica.Send(other, new ReplicaDigest(_term, _comparison.Index, Own!.Value, IsReply: false));
+        replica.Host.FlushLinks();
+        if (others.Length > 0 && times > 1) _resend.Set(ResendAfter, () => Send(times - 1));
+    }
+
+    private void RemoveOutvoted()
+    {
+        _outvoted.RemoveAll(outvoted => replica.State.Descriptor.HasLeft(outvoted.Id, outvoted.Node));
+        if (IsIdle || !replica.CanPropose) return;
+        MembershipAnswer answer = replica.OnChangeMembership(new MembershipChange { Remove = [_outvoted[0].Id] });
+        if (answer.Outcome == MembershipOutcome.Accepted)
+            ReplicaLog.RemovingOutvoted(replica.Logger, replica.Host.Name, replica.Group, _outvoted[0].Node);
+    }
+}

@@ -1,0 +1,50 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// The states that running backups read. Every replica pins them, so a backup goes on with a new leader. They share
+/// all unchanged rows with the live state. Belongs to the replica's turn.
+/// </summary>
+internal sealed class PinnedImages(Replica replica)
+{
+    /// <summary>An image is dropped when its backup has not asked to keep it for this long.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<ulong, Image> _images = [];
+
+    public int Count => _images.Count;
+
+    public bool Contains(ulong id) => _images.ContainsKey(id);
+
+    public void Pin(ulong id)
+    {
+        _images.TryAdd(id, new Image(replica.State.Snapshot(), new TurnTimer(replica)));
+        Keep(id);
+    }
+
+    public void Keep(ulong id) => _images.GetValueOrDefault(id)?.Expiry.Set(Lifetime, () => Drop(id));
+
+    public void Drop(ulong id)
+    {
+        if (_images.Remove(id, out Image? image)) image.Expiry.Cancel();
+    }
+
+    public void DropAll()
+    {
+        foreach (ulong id in _images.Keys.ToArray()) Drop(id);
+    }
+
+    public byte[] Describe(ulong id) => ImageSummary.Of(_images[id].State).Encode();
+
+    public ReadOnlyMemory<byte> Read(MaintenanceRequest request)
+    {
+        Image image = _images[request.Id];
+        // All reads of an image name the same transactions.
+        image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults);
+        return ImagePage.Read(image.Settled, request.After.Key.Span, request.After.Family);
+    }
+
+    private sealed record Image(GroupStateSnapshot State, TurnTimer Expiry)
+    {
+        public GroupStateSnapshot? Settled { get; set; }
+    }
+}

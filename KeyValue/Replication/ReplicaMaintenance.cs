@@ -1,0 +1,100 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Serves the steps of backups and comparisons. Belongs to the replica's turn.</summary>
+internal sealed class ReplicaMaintenance(Replica replica)
+{
+    public WriteHold Hold { get; } = new(replica);
+
+    public PinnedImages Images { get; } = new(replica);
+
+    public DigestExchange Digests { get; } = new(replica);
+
+    /// <summary>Whether this replica leads a group in which all replicas understand notes.</summary>
+    public bool CanPropose => replica.CanPropose && replica.State.Level.Number >= FeatureLevel.Versions;
+
+    public void OnRequest(RequestInput input)
+    {
+        if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
+        {
+            replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
+        }
+        else if (!CanPropose)
+        {
+            // The leader of a silent group may be gone.
+            replica.Core.Wake(replica.Now);
+            replica.SendElsewhere(input);
+        }
+        else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin) _ = TellLeadersAsync(input, request);
+        else if (FindAnswer(request) is { } reply) replica.Answer(input, reply);
+        else _ = ProposeAndAnswerAsync(input, request);
+    }
+
+    public void OnNote(ReplicaNote note)
+    {
+        switch (note.Kind)
+        {
+            case NoteKind.Pin: Images.Pin(note.Image); break;
+            case NoteKind.Keep: Images.Keep(note.Image); break;
+            case NoteKind.Drop: Images.Drop(note.Image); break;
+            case NoteKind.Compare: Digests.Begin(); break;
+        }
+    }
+
+    public void Stop()
+    {
+        Hold.Release();
+        Images.DropAll();
+    }
+
+    /// <summary>The answer, if it needs no entry in the log.</summary>
+    private GroupReply? FindAnswer(MaintenanceRequest request) => request.Step switch
+    {
+        MaintenanceStep.Locate => Answer(replica.State.Descriptor.Encode()),
+        MaintenanceStep.Describe when Images.Contains(request.Id) => Answer(Images.Describe(request.Id)),
+        MaintenanceStep.Read when Images.Contains(request.Id) => Answer(Images.Read(request)),
+        MaintenanceStep.Report when Digests.Index?.Value >= request.Id => Answer(Digests.Report()),
+        _ => null,
+    };
+
+    /// <summary>An image may be missing because its entry is not applied yet. A later entry removes that doubt.</summary>
+    private async Task ProposeAndAnswerAsync(RequestInput input, MaintenanceRequest request)
+    {
+        NoteKind kind = request.Step switch
+        {
+            MaintenanceStep.Drop => NoteKind.Drop,
+            MaintenanceStep.Compare or MaintenanceStep.Report => NoteKind.Compare,
+            _ => NoteKind.Keep,
+        };
+        GroupReply reply = await replica.ProposeOwn(new ReplicaNote(kind, request.Id).Encode());
+        if (reply.Status == GroupReplyStatus.Answered && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop))
+        {
+            GroupReply? found = await replica.AskAsync<GroupReply>(_ => kind == NoteKind.Compare
+                ? Answer(Digests.Report())
+                : FindAnswer(request) ?? Failure($"the leader of {replica.Group} does not have the backup's image"));
+            reply = found ?? GroupReply.Of(GroupReplyStatus.Unavailable);
+        }
+        replica.Answer(input, reply);
+    }
+
+    /// <summary>One request reaches all leaders on this node, so many groups need no more messages than a few.</summary>
+    private async Task TellLeadersAsync(RequestInput input, MaintenanceRequest request)
+    {
+        Task<bool?>?[] told = Array.ConvertAll(request.Groups, group => replica.Host.Find(group)?.AskAsync<bool>(
+            leader => request.Step == MaintenanceStep.Hold
+                ? leader.Maintenance.Hold.Begin(request.Id)
+                : leader.Maintenance.Hold.End(request.Id)));
+        GroupReply reply = Answer(default);
+        for (int i = 0; i < told.Length; i++)
+        {
+            if (told[i] is not { } answer || await answer != true)
+                reply = Failure($"{request.Groups[i]} changed its leader, or could not hold its writes long enough");
+        }
+        replica.Answer(input, reply);
+    }
+
+    private GroupReply Answer(ReadOnlyMemory<byte> bytes) => new(GroupReplyStatus.Answered, bytes, replica.Host.Name);
+
+    private GroupReply Failure(string reason) => Answer(default) with { Reason = reason };
+}

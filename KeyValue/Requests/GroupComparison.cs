@@ -1,0 +1,75 @@
+using System.ComponentModel;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>The digests of a group's replicas at one entry of its log, as far as they are known.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class GroupComparison
+{
+    private readonly SortedDictionary<ReplicaId, ulong> _digests = [];
+
+    internal GroupComparison(GroupDescriptor descriptor, LogIndex index) => (Descriptor, Index) = (descriptor, index);
+
+    /// <summary>The group and its replicas at that entry.</summary>
+    public GroupDescriptor Descriptor { get; }
+
+    public LogIndex Index { get; }
+
+    /// <summary>The digest that most of the voters have; null if there is none.</summary>
+    public ulong? Majority
+    {
+        get
+        {
+            ulong?[] votes = [.. Descriptor.Replicas.Where(r => r.Role != ReplicaRole.Learner).Select(r => DigestOf(r.Id))];
+            return votes.FirstOrDefault(vote => 2 * votes.Count(other => other == vote) > votes.Length);
+        }
+    }
+
+    /// <summary>Whether all known digests are equal.</summary>
+    public bool AllAgree => _digests.Values.Distinct().Count() <= 1;
+
+    /// <summary>The replicas whose digest differs from that of a majority.</summary>
+    public IEnumerable<ReplicaPlacement> Outvoted => Majority is { } majority
+        ? Descriptor.Replicas.Where(replica => DigestOf(replica.Id) is { } digest && digest != majority)
+        : [];
+
+    /// <summary>The replicas whose digest is not known.</summary>
+    public IEnumerable<ReplicaPlacement> Missing => Descriptor.Replicas.Where(replica => DigestOf(replica.Id) is null);
+
+    /// <summary>In a decoded report: whether a missing replica is on a node that seems to be up.</summary>
+    internal bool ExpectsMore { get; private init; }
+
+    public ulong? DigestOf(ReplicaId replica) => _digests.TryGetValue(replica, out ulong digest) ? digest : null;
+
+    /// <summary>Returns false, and adds nothing, unless the replica's digest was missing.</summary>
+    internal bool TryAdd(ReplicaId replica, ulong digest) =>
+        Descriptor.Replicas.Any(member => member.Id == replica) && _digests.TryAdd(replica, digest);
+
+    /// <exception cref="InvalidDataException">The bytes are malformed.</exception>
+    internal static GroupComparison Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        if (!reader.TryBlock(out ReadOnlySpan<byte> group) || !reader.TryVarint(out ulong index)
+            || !reader.TryByte(out byte more))
+            throw new InvalidDataException("A group's report on its digests is malformed.");
+        var report = new GroupComparison(GroupDescriptor.Decode(group), new LogIndex(index)) { ExpectsMore = more != 0 };
+        while (reader.TryVarint(out ulong replica) && reader.TryVarint(out ulong digest))
+            report.TryAdd(new ReplicaId(replica), digest);
+        return report;
+    }
+
+    internal byte[] Encode(bool expectsMore)
+    {
+        var buffer = new ByteBuffer();
+        buffer.Block(Descriptor.Encode());
+        buffer.Varint(Index.Value);
+        buffer.Byte(expectsMore ? (byte)1 : (byte)0);
+        foreach ((ReplicaId replica, ulong digest) in _digests)
+        {
+            buffer.Varint(replica.Value);
+            buffer.Varint(digest);
+        }
+        return buffer.ToArray();
+    }
+}

@@ -1,0 +1,77 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>What a <see cref="MaintenanceRequest"/> asks; <c>docs/backup.md</c> explains the steps.</summary>
+internal enum MaintenanceStep : byte
+{
+    /// <summary>Only the leader answers, with the group's descriptor.</summary>
+    Locate = 1,
+
+    /// <summary>The leaders of the listed groups, all on the node that is asked, hold new writes back.</summary>
+    Hold = 2,
+
+    /// <summary>The same leaders propose to pin an image, and let the writes go on.</summary>
+    Pin = 3,
+
+    /// <summary>Answered by an <see cref="ImageSummary"/>.</summary>
+    Describe = 4,
+
+    /// <summary>Answered by the next rows of an image; by none at its end.</summary>
+    Read = 5,
+
+    Keep = 6,
+    Drop = 7,
+
+    /// <summary>Starts a comparison of the replicas. Answered by a <see cref="GroupComparison"/>.</summary>
+    Compare = 8,
+
+    /// <summary>Answered by the latest <see cref="GroupComparison"/>.</summary>
+    Report = 9,
+}
+
+/// <summary>
+/// The batch of <see cref="RequestKind.Maintain"/>. An answer with a <see cref="GroupReply.Reason"/> says that the step
+/// has failed, and that asking again will not help.
+/// </summary>
+/// <param name="Id">The image. For a report: the index at which the comparison began.</param>
+internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
+{
+    public GroupId[] Groups { get; init; } = [];
+
+    /// <summary>The prepared transactions whose writes belong to the rows that are read.</summary>
+    public TransactionId[] Committed { get; init; } = [];
+
+    /// <summary>The last row that was read.</summary>
+    public (ReadOnlyMemory<byte> Key, ColumnFamily Family) After { get; init; }
+
+    /// <summary>Null if the bytes are malformed.</summary>
+    public static MaintenanceRequest? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        if (!reader.TryByte(out byte step) || !Enum.IsDefined((MaintenanceStep)step) || !reader.TryUInt64(out ulong id)
+            || !reader.TryBlock(out ReadOnlySpan<byte> key) || !reader.TryByte(out byte family)
+            || TransactionIds.Read(ref reader) is not { } committed)
+            return null;
+        List<GroupId> groups = [];
+        while (reader.TryUInt32(out uint group)) groups.Add(new GroupId(group));
+        return !reader.IsAtEnd ? null : new MaintenanceRequest((MaintenanceStep)step, id)
+        {
+            Groups = [.. groups],
+            Committed = committed,
+            After = (key.ToArray(), (ColumnFamily)family),
+        };
+    }
+
+    public GroupRequest Encode()
+    {
+        var buffer = new ByteBuffer();
+        buffer.Byte((byte)Step);
+        buffer.UInt64(Id);
+        buffer.Block(After.Key.Span);
+        buffer.Byte((byte)After.Family);
+        TransactionIds.Write(buffer, Committed);
+        foreach (GroupId group in Groups) buffer.UInt32(group.Value);
+        return new GroupRequest(RequestKind.Maintain, buffer.ToArray());
+    }
+}

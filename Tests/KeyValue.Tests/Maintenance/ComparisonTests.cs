@@ -1,0 +1,86 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests.Maintenance;
+
+/// <summary>Replicas compare their digests.</summary>
+public sealed class ComparisonTests
+{
+    private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
+    {
+        Controller = new ControllerOptions(),
+        Replica = new ReplicaOptions { CheckInterval = Seconds(30) },
+    });
+
+    public ComparisonTests()
+    {
+        KvClient client = _cluster.CreateClient();
+        _cluster.Put(client, "a", new string('x', 300_000));
+        _cluster.Put(client, "b", "good");
+        _cluster.RunFor(Seconds(5));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_check_stops_and_replaces_the_replica_that_differs(bool leads)
+    {
+        Assert.True(Check().AllAgree);
+        NodeName node = leads ? _cluster.Leader() : _cluster.Followers()[0];
+        Replica damaged = Damage(node);
+        Assert.Equal(node, Assert.Single(Check().Outvoted).Node);
+        RequireReplaced(damaged, node);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_silent_group_finds_the_replica_that_differs_by_itself(bool leads)
+    {
+        NodeName node = leads ? _cluster.Leader() : _cluster.Followers()[0];
+        Replica damaged = Damage(node);
+        Assert.True(damaged.IsAsleep);
+        RequireReplaced(damaged, node);
+    }
+
+    [Fact]
+    public void Without_a_majority_for_one_digest_no_replica_stops()
+    {
+        NodeName[] followers = _cluster.Followers();
+        _cluster.CrashNode(followers[0]);
+        Replica damaged = Damage(followers[1]);
+        GroupComparison result = Check();
+        Assert.Equal((false, null, followers[0]), (result.AllAgree, result.Majority, Assert.Single(result.Missing).Node));
+        Assert.Null(damaged.StopReason);
+        _cluster.StartNode(followers[0]);
+        RequireReplaced(damaged, followers[1]);
+    }
+
+    private static byte[] StoredValue(Replica replica)
+    {
+        Assert.True(replica.State.Snapshot().Families[0].TryGet("b"u8, out byte[]? value));
+        return value;
+    }
+
+    private GroupComparison Check() => _cluster.Run(() => ReplicaCheck.RunAsync(_cluster.CreateClient()))[First]!;
+
+    private Replica Damage(NodeName node)
+    {
+        StoredValue(_cluster.ReplicaOn(node))[0] ^= 1;
+        return _cluster.ReplicaOn(node);
+    }
+
+    private void RequireReplaced(Replica damaged, NodeName node)
+    {
+        _cluster.RunUntil(() => _cluster.Nodes[node].Find(First) is { } fresh && fresh.Id != damaged.Id
+            && fresh.Descriptor.Replicas.Count(r => r.Role == ReplicaRole.Voter) == 3, Seconds(60), "a new replica votes");
+        Assert.Equal("failed", damaged.Status.Role);
+        Assert.Contains("differs", damaged.StopReason);
+        Assert.Equal(1, _cluster.Nodes[node].Counters[StoreCount.DigestMismatches]);
+        Assert.Equal("good", Bytes.Text(StoredValue(_cluster.ReplicaOn(node))));
+        GroupComparison result = Check();
+        Assert.True(result.AllAgree && !result.Missing.Any());
+        _cluster.RunUntil(() => _cluster.ReplicaOn(node).IsAsleep, Seconds(20), "the group is silent again");
+    }
+}

@@ -1,0 +1,116 @@
+using Orleans.Raft.KeyValue.Tests.Client;
+using Orleans.Raft.KeyValue.Tests.Ranges;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests.Maintenance;
+
+public sealed class RestoreTests
+{
+    private const int Highest = 1000;
+
+    private static readonly BackupRow[] Rows =
+    [
+        .. from letter in "Amz"
+           from number in Enumerable.Range(10, 40)
+           from family in Enum.GetValues<ColumnFamily>()
+           select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[1000 + number], number, 0),
+    ];
+
+    // Small pages end between the families of one key.
+    private readonly StoreCluster _cluster =
+        StoreCluster.Start(new StoreClusterOptions { Groups = 2, Limits = new() { ScanPageBytes = 5000 } });
+
+    [Fact]
+    public void Rows_keep_their_versions_despite_lost_messages_and_a_split()
+    {
+        _cluster.ClientLoss = 0.05;
+        var restore = new ClusterRestore(_cluster.CreateClient(), new ListedBackup("first", Rows));
+        Running<long> running = _cluster.Begin(() => restore.RunAsync());
+        _cluster.RunUntil(() => _cluster.ReplicaOn(_cluster.Leader()).KeyValueBytes > 0, Seconds(60), "rows arrive");
+        Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, "A40", new(4)).Status);
+        _cluster.RunUntil(() => running.HasEnded, Seconds(60), "the restore has ended");
+        Assert.Equal(Rows.Length, running.Result);
+        Assert.Equal(Rows.Select(Describe), _cluster.Read(_cluster.TakeImage()).Select(Describe));
+    }
+
+    [Fact]
+    public void Versions_grow_in_groups_without_rows_and_rows_live_for_their_remaining_time()
+    {
+        Restore("first", Row("A") with { TimeToLiveMilliseconds = 10_000 });
+        KvClient client = _cluster.CreateClient();
+        _cluster.RunFor(Seconds(6));
+        Assert.InRange(Assert.Single(_cluster.Read(_cluster.TakeImage())).TimeToLiveMilliseconds, 3500, 4100);
+        _cluster.RunFor(Seconds(5));
+        Assert.Null(_cluster.Get(client, "A"));
+        _cluster.Put(client, "z", "new");
+        Assert.True(_cluster.Run(() => client.ReadAsync("z"))!.Version > Highest);
+    }
+
+    [Fact]
+    public void An_interrupted_restore_is_marked_and_only_the_same_backup_finishes_it()
+    {
+        var connection = new WrappedConnection(_cluster);
+        int loads = 0;
+        connection.Handle = (_, send) => connection.Requests[^1].Batch.Length > 1000 && ++loads > 2
+            ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable))
+            : send();
+        var restore = new ClusterRestore(_cluster.CreateWrappedClient(_ => connection), new ListedBackup("first", Rows));
+        Assert.Throws<UnavailableException>(() => _cluster.Run(() => restore.RunAsync()));
+        KvClient client = _cluster.CreateClient();
+        Assert.Equal("first", _cluster.Get(client, "~orleans/restore"));
+        Assert.Throws<AdministrationRefusedException>(() => Restore("second", Rows));
+
+        _cluster.Put(client, "A10", "acknowledged");
+        Restore("first", Rows);
+        Assert.Equal("acknowledged", _cluster.Get(client, "A10"));
+        Assert.Equal(Rows.Skip(1).Select(Describe), _cluster.Read(_cluster.TakeImage()).Skip(1).Select(Describe));
+    }
+
+    [Fact]
+    public void Registrations_and_locks_stay_those_of_the_new_cluster()
+    {
+        _cluster.Put(_cluster.CreateClient(), "~orleans/leaders/a", "new");
+        Restore("first",
+            Row("~orleans/directory/a"), Row("~orleans/leaders/a"), Row("~orleans/locks/a"), Row("~orleans/state/a"));
+        _cluster.Require(_cluster.TakeImage(), "~orleans/leaders/a=new ~orleans/state/a=old");
+    }
+
+    [Fact]
+    public void A_row_beyond_the_limits_is_refused_before_anything_is_written()
+    {
+        Assert.Throws<KeyValueArgumentException>(() => Restore("first", [.. Rows, Row(new string('z', 5000))]));
+        _cluster.Require(_cluster.TakeImage(), "");
+    }
+
+    [Fact]
+    public void An_ordinary_write_can_neither_set_versions_nor_pin_an_image()
+    {
+        Replica leader = _cluster.ReplicaOn(_cluster.Leader());
+        SessionId session = _cluster.OpenSession(leader, 10_000);
+        GroupRequest[] requests =
+        [
+            WriteOf(session, 1, Operation.Load(Highest, [Row("A")], new ByteBuffer())),
+            WriteOf(session, 1, Operation.RaiseVersions(Highest, KeyRange.Prefix("A"))),
+            Unsessioned(new ReplicaNote(NoteKind.Pin).Encode()),
+        ];
+        Assert.All(requests, request => Assert.Equal(GroupReplyStatus.Malformed, _cluster.Execute(leader, request).Status));
+    }
+
+    private static BackupRow Row(string key) => new(ColumnFamily.Default, Bytes.Of(key), Bytes.Of("old"), 7, 0);
+
+    private static string Describe(BackupRow row) =>
+        $"{Bytes.Text(row.Key.Span)} {row.Family} {row.Value.Length} {row.Version}";
+
+    private void Restore(string name, params BackupRow[] rows) =>
+        _cluster.Run(() => new ClusterRestore(_cluster.CreateClient(), new ListedBackup(name, rows)).RunAsync());
+
+    private sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
+    {
+        public long HighestVersion => Highest;
+
+        public IBackup? Earlier => null;
+
+        public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) => Content.ToAsyncEnumerable();
+    }
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Text;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Simulator;
+
+/// <summary>Takes backups and compares replicas while the faults go on. In every backup, the accounts of transfers and
+/// those of batches must sum to zero.</summary>
+internal sealed class BackupClient(StoreCluster cluster, Action<string> violation)
+{
+    private static readonly string[] AccountKinds = ["txn/account-", "txn/batch-"];
+
+    public int Backups { get; private set; }
+
+    public int Comparisons { get; private set; }
+
+    public async Task RunAsync(TimeSpan end, Random random)
+    {
+        await using KvClient client = cluster.CreateClient();
+        while (cluster.Time.Now < end)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(random.Next(400)), cluster.Time);
+            try
+            {
+                await (random.Next(6) == 0 ? CompareAsync(client) : BackUpAsync(client, random));
+            }
+            catch (UnavailableException)
+            {
+                // Faults may prevent a backup. The counts show that not all are prevented.
+            }
+        }
+    }
+
+    private async Task BackUpAsync(KvClient client, Random random)
+    {
+        await using ClusterImage image = await ClusterImage.TakeAsync(client);
+        // Leaves time for leaders to change and for groups to split.
+        await Task.Delay(TimeSpan.FromMilliseconds(random.Next(200)), cluster.Time);
+        List<(string Key, string Value)> rows = [];
+        await foreach (BackupRow row in image.ReadAsync())
+            rows.Add((Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)));
+        foreach (string kind in AccountKinds)
+        {
+            var accounts = rows.FindAll(row => row.Key.Contains(kind, StringComparison.Ordinal));
+            if (accounts.Sum(account => int.Parse(account.Value, CultureInfo.InvariantCulture)) != 0)
+                violation($"the accounts in a backup do not sum to zero: {string.Join(' ', accounts)}");
+        }
+        Backups++;
+    }
+
+    private async Task CompareAsync(KvClient client)
+    {
+        foreach (GroupComparison result in (await ReplicaCheck.RunAsync(client)).Values.OfType<GroupComparison>())
+        {
+            if (!result.AllAgree) violation($"the digests of {result.Descriptor} differ at {result.Index}");
+            Comparisons++;
+        }
+    }
+}
