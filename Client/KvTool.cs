@@ -21,6 +21,7 @@ internal static class KvTool
     /// <summary>Runs one command, or the shell if there is none.</summary>
     public static async Task<int> RunAsync(KvRequest request, CancellationToken cancellationToken)
     {
+        if (await OfflineCommands.TryExecuteAsync(request.Command, cancellationToken) is { } ended) return ended;
         using IHost host = Build(request);
         try
         {

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Shell;
 
-/// <summary>Shows the progress of import and export, and prints their last line.</summary>
+/// <summary>Shows the progress of import, export, backup and restore, and prints their last line.</summary>
 internal static class TransferReport
 {
     /// <param name="isApart">Whether the last line goes to standard error, because standard output holds the

@@ -21,6 +21,39 @@ internal static class TransferFile
             BufferSize = 0,
         }), cancellationToken);
 
+    /// <summary>Opens a file or pipe so that it can be read more than once.</summary>
+    public static async Task<FileStream> OpenSeekableAsync(string path, CancellationToken cancellationToken)
+    {
+        FileStream file = await OpenReadAsync(path, cancellationToken);
+        if (file.CanSeek) return file;
+        await using (file) return await SpoolAsync([file], cancellationToken);
+    }
+
+    /// <summary>Copies the content of pipes into a file, which is deleted when it is closed.</summary>
+    public static async Task<FileStream> SpoolAsync(Stream[] pipes, CancellationToken cancellationToken)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Options = FileOptions.Asynchronous | FileOptions.DeleteOnClose,
+            BufferSize = 0,
+        };
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        var spool = new FileStream(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), options);
+        try
+        {
+            foreach (Stream pipe in pipes)
+                await pipe.CopyToAsync(spool, cancellationToken).WaitAsync(cancellationToken);
+            return spool;
+        }
+        catch
+        {
+            await spool.DisposeAsync();
+            throw;
+        }
+    }
+
     /// <summary>Opens a path. This can wait for ever, so it can be cancelled.</summary>
     /// <exception cref="ShellException">The path cannot be opened.</exception>
     public static Task<T> OpenAsync<T>(string path, Func<T> open, CancellationToken cancellationToken) =>

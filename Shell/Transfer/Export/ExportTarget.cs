@@ -32,7 +32,8 @@ internal sealed class ExportTarget : IAsyncDisposable
         TransferFile.OpenAsync(path, () => Open(path), cancellationToken);
 
     /// <summary>Flushes the rows and, for an ordinary file, replaces the old file with the new one.</summary>
-    public async Task CompleteAsync()
+    /// <param name="keepsMode">False: only its owner may read the file, whatever the old one allowed.</param>
+    public async Task CompleteAsync(bool keepsMode = true)
     {
         await Stream.FlushAsync();
         if (_temporary is null) return;
@@ -44,7 +45,7 @@ internal sealed class ExportTarget : IAsyncDisposable
         if (!OperatingSystem.IsWindows() && File.Exists(_replaced))
         {
             UnixFile.Of(_replaced)?.GiveToOwner(_temporary);
-            File.SetUnixFileMode(_temporary, File.GetUnixFileMode(_replaced));
+            if (keepsMode) File.SetUnixFileMode(_temporary, File.GetUnixFileMode(_replaced));
         }
         File.Move(_temporary, _replaced!, overwrite: true);
         _temporary = null;

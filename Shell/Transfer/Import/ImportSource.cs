@@ -37,12 +37,7 @@ internal sealed class ImportSource : IAsyncDisposable
     public static async Task<ImportSource> OpenAsync(
         string path, TextEncoding? asked, CancellationToken cancellationToken)
     {
-        FileStream file = await TransferFile.OpenReadAsync(path, cancellationToken);
-        if (!file.CanSeek)
-        {
-            await using FileStream pipe = file;
-            file = await SpoolAsync(pipe, cancellationToken);
-        }
+        FileStream file = await TransferFile.OpenSeekableAsync(path, cancellationToken);
         var source = new ImportSource(file, asked);
         try
         {
@@ -67,30 +62,6 @@ internal sealed class ImportSource : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _file.DisposeAsync();
-
-    /// <summary>Copies the content of a pipe into a file, which is deleted when it is closed.</summary>
-    private static async Task<FileStream> SpoolAsync(Stream pipe, CancellationToken cancellationToken)
-    {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.ReadWrite,
-            Options = FileOptions.Asynchronous | FileOptions.DeleteOnClose,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        var spool = new FileStream(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), options);
-        try
-        {
-            await pipe.CopyToAsync(spool, cancellationToken).WaitAsync(cancellationToken);
-            return spool;
-        }
-        catch
-        {
-            await spool.DisposeAsync();
-            throw;
-        }
-    }
 
     private async Task RecognizeAsync(CancellationToken cancellationToken)
     {

@@ -1,0 +1,71 @@
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Embedded.Tests;
+
+/// <summary>Backup files, with the embedded host.</summary>
+public sealed class BackupCommandTests : ShellTests
+{
+    private readonly TemporaryCluster _cluster = new();
+
+    [Fact]
+    public async Task Every_damaged_or_cut_file_is_refused_and_a_sound_one_goes_through_pipes()
+    {
+        await LinesAsync("batch put A 1 put z 2");
+        (byte[] sound, _) = await RunBytesAsync("backup -\n"u8.ToArray());
+        await LinesAsync("batch del A del z");
+        List<byte[]> damaged = [[.. sound, 0]];
+        for (int i = 0; i < sound.Length; i++)
+            damaged.AddRange(sound[..i], [.. sound[..i], (byte)(sound[i] ^ 0x10), .. sound[(i + 1)..]]);
+        foreach ((int number, byte[] bytes) in damaged.Index())
+        {
+            await File.WriteAllBytesAsync(PathOf($"{number}"), bytes);
+            await ExpectErrorAsync("BadBackup", $"backup --verify {Quoted($"{number}")}");
+            await ExpectErrorAsync("BadBackup", $"restore {Quoted($"{number}")}");
+        }
+        await ExpectAsync(["get A", "get ~orleans/restore"], "(nil)", "(nil)");
+
+        Assert.Equal(0, (await RunBytesAsync([.. "restore -\n"u8, .. sound])).ExitCode);
+        await ExpectAsync(["get A", "get z"], "1", "2");
+    }
+
+    [Fact]
+    public async Task A_chain_holds_only_changes_and_is_restored_at_once_or_file_by_file()
+    {
+        await LinesAsync($"batch put A 1 put m 1 put z 1\nbackup {Quoted("full")}");
+        await LinesAsync($"batch del A put b 2\nbackup {Quoted("second")} --since {Quoted("full")}");
+        await LinesAsync($"batch del b put m 3\nbackup {Quoted("third")} --since {Quoted("second")}");
+        Assert.Contains(" rows=1 deletions=1 ", (await LinesAsync($"backup --verify {Quoted("third")}"))[0]);
+        await ExpectErrorAsync("BadArgument", $"backup {Quoted("full")} --since {Quoted("third")}");
+        const string Rows = "stat A\nstat b\nstat m\nstat z";
+        string[] expected = await LinesAsync(Rows);
+
+        File.Move(PathOf("full"), PathOf("renamed"));
+        await LinesAsync($"batch del m del z\nrestore {Quoted("third")}");
+        Assert.Equal(expected, await LinesAsync(Rows));
+        await LinesAsync($"batch del m del z\nrestore {Quoted("renamed")}\nrestore {Quoted("second")} {Quoted("third")}");
+        Assert.Equal(expected, await LinesAsync(Rows));
+
+        await LinesAsync($"batch del m del z\nrestore {Quoted("renamed")}\nput m later");
+        await ExpectErrorAsync("Refused", $"restore {Quoted("third")}");
+        File.Delete(PathOf("second"));
+        await ExpectErrorAsync("FileNotFound", $"restore {Quoted("third")}");
+    }
+
+    [Fact]
+    public async Task An_old_file_stays_if_a_backup_fails_and_becomes_private_if_it_succeeds()
+    {
+        await File.WriteAllTextAsync(PathOf("old"), "old");
+        await LinesAsync("put ~orleans/restore unfinished");
+        await ExpectErrorAsync("RestoreUnfinished", $"backup {Quoted("old")}");
+        Assert.Equal("old", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(Folder))));
+        await LinesAsync($"del ~orleans/restore\nbackup {Quoted("old")}");
+        if (!OperatingSystem.IsWindows())
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(PathOf("old")));
+    }
+
+    protected override Task<ShellHost> StartHostAsync() => _cluster.StartHostAsync();
+
+    protected override async Task StopHostAsync() => await _cluster.DisposeAsync();
+
+    private string Quoted(string name) => $"'{PathOf(name)}'";
+}
