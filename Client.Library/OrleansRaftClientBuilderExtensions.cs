@@ -35,7 +35,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
-        return builder;
+        return builder.UseOrleansRaftSecurity();
     }
 
     /// <summary>
@@ -50,14 +50,14 @@ public static class OrleansRaftClientBuilderExtensions
         HostAddress[] list = HostAddress.ParseGateways(hosts);
         builder.Services.AddSingleton<IGatewayListProvider>(services =>
             new GatewayHostList(list, services.GetRequiredService<IOptions<GatewayOptions>>()));
-        return builder;
+        return builder.UseOrleansRaftSecurity();
     }
 
     /// <summary>Connects to the cluster through the silos that are listed in its database. The silos must run with
     /// <c>--clustering postgresql</c>.</summary>
     /// <param name="connectionString">A connection string for Npgsql.</param>
     public static IClientBuilder UseGatewaysOfDatabase(this IClientBuilder builder, string connectionString) =>
-        builder.UseAdoNetClustering((AdoNetClusteringClientOptions options) =>
+        builder.UseOrleansRaftSecurity().UseAdoNetClustering((AdoNetClusteringClientOptions options) =>
         {
             options.Invariant = "Npgsql";
             options.ConnectionString = connectionString;

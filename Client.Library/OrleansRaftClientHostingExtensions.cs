@@ -32,7 +32,24 @@ public static class OrleansRaftClientHostingExtensions
         builder.Services.Configure<ClusterOptions>(SeedConfiguration.NameCluster);
         builder.Services.AddSingleton<IGatewayListProvider>(services => new SeedGatewayList(
             services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId, list,
-            services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod));
+            services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod,
+            tls: services.GetRequiredService<ClientSecurity>().Tls));
+        return builder.UseOrleansRaftSecurity();
+    }
+
+    /// <summary>Sets the client's TLS and token. The library's other methods already apply what the configuration says,
+    /// so this one is needed only for settings in code.</summary>
+    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    public static IClientBuilder UseOrleansRaftSecurity(this IClientBuilder builder,
+        Action<OrleansRaftClientSecurityOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        IServiceCollection services = builder.Services;
+        if (configure is not null) services.Configure(configure);
+        if (services.Any(service => service.ServiceType == typeof(ClientSecurity))) return builder;
+        services.ReadFirst<OrleansRaftClientSecurityOptions>(builder.Configuration);
+        services.AddSingleton<ClientSecurity>().AddOptions<ClientConnectionOptions>().PostConfigure<ClientSecurity>(
+            (connections, security) => connections.ConfigureConnection(security.Protect));
         return builder;
     }
 }

@@ -8,8 +8,9 @@ namespace Orleans.Raft.Client;
 /// <param name="Database">The connection string of the database that lists the gateways; null to use
 /// <paramref name="Gateways"/>.</param>
 /// <param name="Command">A command of the shell and its arguments; empty for the shell itself.</param>
+/// <param name="Security">The options for TLS and the token, as configuration.</param>
 internal sealed record KvRequest(IReadOnlyList<HostAddress> Gateways, string? Database, string ClusterId,
-    bool NoColor, bool Verbose, IReadOnlyList<string> Command);
+    bool NoColor, bool Verbose, IReadOnlyList<string> Command, IReadOnlyList<KeyValuePair<string, string?>> Security);
 
 /// <summary>The command line of the <c>kv</c> tool.</summary>
 internal sealed class KvArguments
@@ -34,19 +35,22 @@ internal sealed class KvArguments
     private readonly Argument<string[]> _command = new("command") { Description =
         "A command of the shell and its arguments, such as: put a 1. Without a command, the shell starts.",
         Arity = ArgumentArity.ZeroOrMore };
+    private readonly KvSecurityOptions _security = new();
 
     public KvArguments()
     {
-        // The parser takes an unknown option for the command.
+        // The parser takes an unknown option for the command. Its value is not shown, because it may be a secret.
         _command.Validators.Add(result =>
         {
-            if (result.Tokens is [{ Value: ['-', ..] unknown }, ..]) result.AddError($"There is no option {unknown}.");
+            if (result.Tokens is [{ Value: ['-', ..] unknown }, ..])
+                result.AddError($"There is no option {unknown.Split('=', ':')[0]}.");
         });
         Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos. Options come before the "
             + "command.")
         {
             _gateways, _database, _clusterId, _noColor, _verbose, _command,
         };
+        foreach (Option option in _security.Options) Root.Options.Add(option);
     }
 
     public RootCommand Root { get; }
@@ -59,7 +63,8 @@ internal sealed class KvArguments
         while (at < arguments.Length && arguments[at].StartsWith('-'))
         {
             if (arguments[at] == "--") return arguments;
-            at += arguments[at] is "--gateways" or "--database" or "--cluster-id" ? 2 : 1;
+            at += arguments[at] is "--gateways" or "--database" or "--cluster-id"
+                || KvSecurityOptions.Names.Contains(arguments[at]) ? 2 : 1;
         }
         return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
     }
@@ -76,7 +81,8 @@ internal sealed class KvArguments
             throw new ArgumentException("--gateways and --database are two ways to find the silos; give one of them.");
         if (!areGatewaysGiven) database ??= Environment.GetEnvironmentVariable(DatabaseVariable);
         return new KvRequest(ParseGateways(parsed.GetValue(_gateways)!), CheckDatabase(database), clusterId,
-            parsed.GetValue(_noColor), parsed.GetValue(_verbose), parsed.GetValue(_command) ?? []);
+            parsed.GetValue(_noColor), parsed.GetValue(_verbose), parsed.GetValue(_command) ?? [],
+            [.. _security.Read(parsed)]);
     }
 
     /// <exception cref="ArgumentException">A gateway is invalid.</exception>
@@ -100,15 +106,11 @@ internal sealed class KvArguments
         {
             if (!string.IsNullOrWhiteSpace(new NpgsqlConnectionStringBuilder(database).Host)) return database;
         }
-        catch (Exception failure) when (failure is ArgumentException or FormatException)
+        // Npgsql's message names the unknown keyword, which can be the part of a password after a semicolon.
+        catch (Exception failure) when (failure is ArgumentException or FormatException or KeyNotFoundException)
         {
-            throw new ArgumentException($"--database is no connection string of Npgsql: {failure.Message}", failure);
-        }
-        catch (KeyNotFoundException failure)
-        {
-            // Npgsql throws this for an unknown word without a value.
-            throw new ArgumentException("--database is no connection string of Npgsql: a word before an equals sign is "
-                + "unknown", failure);
+            throw new ArgumentException("--database is no connection string of Npgsql: check its keywords and values, "
+                + "and put a password with a semicolon in quotes.");
         }
         throw new ArgumentException("--database names no Host; write Npgsql's connection string, such as "
             + "'Host=db;Username=raft;Database=raft'.");

@@ -1,9 +1,12 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 using Orleans.Configuration;
+using Orleans.Raft.CommandLine;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
 using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Client;
@@ -23,9 +26,21 @@ internal static class KvTool
     {
         if (await OfflineCommands.TryExecuteAsync(request.Command, cancellationToken) is { } ended) return ended;
         using IHost host = Build(request);
+        ClientSecurity? security = null;
         try
         {
+            security = host.Services.GetRequiredService<ClientSecurity>();
             await host.StartAsync(cancellationToken);
+        }
+        catch (SecuritySettingException failure)
+        {
+            return StrictCommandLine.Refuse(failure.DescribeWith(KvSecurityOptions.Names));
+        }
+        catch (OrleansException) when (security?.Refusal is { } refusal)
+        {
+            await Console.Error.WriteLineAsync($"ERR {AccessDeniedException.ErrorCode}: {refusal} Check --tls-ca, "
+                + "--tls-cert and --token-file.");
+            return BadStart;
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException or IOException or NpgsqlException
             or ArgumentException)
@@ -51,6 +66,7 @@ internal static class KvTool
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
             new HostApplicationBuilderSettings { ContentRootPath = AppContext.BaseDirectory });
+        builder.Configuration.AddInMemoryCollection(request.Security);
         builder.Logging.SetMinimumLevel(request.Verbose ? LogLevel.Information : LogLevel.None);
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.UseOrleansClient(client =>
@@ -62,14 +78,21 @@ internal static class KvTool
                 cluster.ClusterId = request.ClusterId;
                 cluster.ServiceId = request.ClusterId;
             });
-            long start = TimeProvider.System.GetTimestamp();
-            client.UseConnectionRetryFilter(async (_, cancellationToken) =>
-            {
-                await Task.Delay(ConnectRetry, cancellationToken);
-                return TimeProvider.System.GetElapsedTime(start) < ConnectTimeout;
-            });
+            client.UseConnectionRetryFilter<Retries>();
             client.AddOrleansRaftClient();
         });
         return builder.Build();
+    }
+
+    /// <summary>Waits for silos that are starting, but not for one that has refused this client.</summary>
+    private sealed class Retries(ClientSecurity security) : IClientConnectionRetryFilter
+    {
+        private readonly long _start = TimeProvider.System.GetTimestamp();
+
+        public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
+        {
+            await Task.Delay(ConnectRetry, cancellationToken);
+            return security.Refusal is null && TimeProvider.System.GetElapsedTime(_start) < ConnectTimeout;
+        }
     }
 }

@@ -43,6 +43,19 @@ public static class OrleansRaftHostingExtensions
         return builder;
     }
 
+    /// <summary>
+    /// Sets TLS and access rules. The other methods of this class already apply what the configuration says, so this
+    /// one is needed only for settings in code, or for a silo that calls only <c>AddOrleansRaft</c>.
+    /// </summary>
+    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    public static ISiloBuilder UseOrleansRaftSecurity(this ISiloBuilder builder,
+        Action<OrleansRaftSiloSecurityOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.AddSecurity();
+        return configure is null ? builder : builder.Configure(configure);
+    }
+
     private static ISiloBuilder AddOptions(ISiloBuilder builder, Action<OrleansRaftSiloOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(builder);

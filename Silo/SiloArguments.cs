@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Silo;
 
@@ -6,7 +7,7 @@ namespace Orleans.Raft.Silo;
 /// checks.</summary>
 internal sealed class SiloArguments
 {
-    private static readonly string[] Flags = ["NoFsync", "NoBalance", "Join", "ListenAny"];
+    private static readonly string[] Flags = ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert"];
 
     private readonly List<(string Key, Func<ParseResult, string?> Value)> _settings = [];
     private readonly Option<bool> _verbose = new("--verbose") { Description =
@@ -32,6 +33,7 @@ internal sealed class SiloArguments
             if (key == "Slots") AcceptDatabase.Options.Add(option);
         }
         Root.Options.Add(_verbose);
+        foreach (string key in SecuritySettings.Secrets) Root.Options.Add(RefuseSecret(key));
         AcceptDatabase.Arguments.Add(SlotToAccept);
         Root.Subcommands.Add(InitDatabase);
         Root.Subcommands.Add(AcceptDatabase);
@@ -54,5 +56,14 @@ internal sealed class SiloArguments
         foreach ((string key, Func<ParseResult, string?> value) in _settings)
             if (value(parsed) is { } text) yield return new($"{SiloSettings.Section}:{key}", text);
         if (parsed.GetValue(_verbose)) yield return new("Logging:LogLevel:Orleans.Raft", "Information");
+    }
+
+    /// <summary>If the parser did not know the option, it would print the secret as an unknown argument.</summary>
+    private static Option<string> RefuseSecret(string key)
+    {
+        var option = new Option<string>(SecuritySettingException.OptionOf(key)) { Hidden = true };
+        option.Validators.Add(result => result.AddError($"{option.Name} would show the secret to other users of this "
+            + $"machine; use {option.Name}-file, or {SiloSettings.Section}__{key} in the environment."));
+        return option;
     }
 }

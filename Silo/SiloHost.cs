@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Grains;
+using Orleans.Raft.Server;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Silo;
@@ -52,9 +53,10 @@ internal static class SiloHost
             options.SiloListeningEndpoint = endpoints.Silo;
             options.GatewayListeningEndpoint = endpoints.Gateway;
         });
-        silo.AddClustering(settings);
-        // A frame to a host that is gone fails fast and is dropped.
-        silo.Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = TimeSpan.FromSeconds(1));
+        silo.UseOrleansRaftSecurity().AddClustering(settings);
+        // A frame to a host that is gone fails fast and is dropped. The first TLS handshake of a process is slow.
+        silo.Services.AddOptions<ConnectionOptions>().Configure<SiloSecurity>((connections, security) =>
+            connections.OpenConnectionTimeout = TimeSpan.FromSeconds(security.Tls is null ? 1 : 3));
         silo.AddOrleansRaft(raft => ConfigureStore(raft, settings));
         if (settings is { Storage.Slots: not null, Clustering.Database: { } database })
             silo.AddAdoNetGrainStorage(OrleansRaftOptions.SlotStorage, options =>

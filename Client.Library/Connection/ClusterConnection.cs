@@ -65,6 +65,8 @@ internal sealed class ClusterConnection(IClusterClient cluster, IOptions<Orleans
         await EndAsync(call);
         if (!call.IsCompletedSuccessfully)
         {
+            if (call.Exception?.InnerException is KvGrainException { Code: AccessDeniedException.ErrorCode } denied)
+                throw new AccessDeniedException(denied.Message);
             _keys.Fail(group.Value, key);
             return GroupReply.Of(GroupReplyStatus.Unknown);
         }

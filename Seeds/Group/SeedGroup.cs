@@ -25,11 +25,12 @@ internal sealed class SeedGroup : IAsyncDisposable
     private bool _isDisposed;
 
     /// <param name="own">Null if this silo is not a seed.</param>
-    public SeedGroup(string clusterId, IReadOnlyList<HostAddress> seeds, SeedSettings? own, ILogger logger)
+    public SeedGroup(string clusterId, IReadOnlyList<HostAddress> seeds, SeedSettings? own, ILogger logger,
+        ClusterTls? tls = null)
     {
         _own = own;
         _logger = logger;
-        Links = new SeedLinks(clusterId, seeds, keepsGroup: true);
+        Links = new SeedLinks(clusterId, seeds, keepsGroup: true, tls);
         Store = SeedConnection.CreateClient(Links);
         if (own is null) return;
         _node = new SeedNode(own, Links, logger);

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>Accepts connections on a seed's port, and passes their messages to its node.</summary>
+/// <summary>Accepts connections on a seed's port, and passes their messages to its node. With TLS, a caller that is
+/// not a silo may only read.</summary>
 internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks links, ILogger logger)
     : IAsyncDisposable
 {
@@ -16,6 +18,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
 
     private readonly TcpListener _listener = new(endpoint);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly SecurityLog _refusals = new(logger);
     private Task _accepting = Task.CompletedTask;
 
     /// <exception cref="IOException">The port cannot be used.</exception>
@@ -68,21 +71,32 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         await Task.Yield();
         using Socket socket = accepted;
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        EndPoint? caller = socket.RemoteEndPoint;
         try
         {
-            using var stream = SeedStream.Over(socket);
+            idle.CancelAfter(IdleLimit);
+            TlsHandshake? tls = links.Tls?.Begin(links.Tls.Clients);
+            if (tls is not null) await RequireTlsAsync(socket, idle.Token);
+            using SeedStream stream = await SeedStream.OverAsync(socket, tls, isServer: true, idle.Token);
             await using CancellationTokenRegistration closing = idle.Token.Register(stream.Dispose);
+            bool isSilo = tls is not { IsSilo: false };
             bool isOurs = false;
             while (true)
             {
                 idle.CancelAfter(IdleLimit);
                 SeedMessage message = await stream.ReadAsync(idle.Token);
-                if (message.Kind == SeedMessageKind.Hello) isOurs = await GreetAsync(stream, message);
+                if (!isSilo && !IsForClients(message))
+                    throw new AuthenticationException($"it acts as a silo with {tls!.Caller}, but may only read");
+                if (message.Kind == SeedMessageKind.Hello) isOurs = await GreetAsync(stream, message, isSilo);
                 else if (isOurs && message.Kind == SeedMessageKind.Frame) node.Receive(message.Body.Span);
                 else if (isOurs && message.Kind == SeedMessageKind.Request)
                     _ = AnswerAsync(stream, message.Call, SeedCodec.DecodeRequest(message.Body));
                 else throw new InvalidDataException($"it sent an unexpected {message.Kind}");
             }
+        }
+        catch (AuthenticationException failure)
+        {
+            _refusals.RefusedConnection(caller, "seed", failure.Message);
         }
         catch (Exception failure) when (SeedStream.IsBroken(failure))
         {
@@ -90,12 +104,25 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         }
     }
 
+    private static async Task RequireTlsAsync(Socket socket, CancellationToken cancellationToken)
+    {
+        byte[] first = new byte[1];
+        // A probe connects and sends nothing. That is no refusal.
+        if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
+            throw new EndOfStreamException();
+        if (!TlsHandshake.Begins(first)) throw new AuthenticationException(TlsHandshake.NoTls);
+    }
+
+    private static bool IsForClients(SeedMessage message) => message.Kind == SeedMessageKind.Hello
+        || (message.Kind == SeedMessageKind.Request
+            && SeedCodec.DecodeRequest(message.Body).Kind == RequestKind.LinearizableRead);
+
     /// <returns>Whether the caller is of this cluster. A caller that is not gets the answer too, so that it can say
     /// what is wrong.</returns>
-    private async Task<bool> GreetAsync(SeedStream stream, SeedMessage message)
+    private async Task<bool> GreetAsync(SeedStream stream, SeedMessage message, bool isSilo)
     {
         SeedHello hello = SeedHello.Decode(message.Body);
-        links.Hear(hello);
+        if (isSilo) links.Hear(hello);
         await stream.SendAsync(new SeedMessage(SeedMessageKind.Answer, message.Call, node.Introduce().Encode()));
         return links.WhyForeign(hello) is null;
     }

@@ -22,7 +22,8 @@ internal sealed class SeedChannel : IDisposable
     public Task<string> Closed { get; }
 
     /// <summary>Resolves the host's name anew, and connects.</summary>
-    public static async Task<SeedChannel> ConnectAsync(HostAddress address, CancellationToken cancellationToken)
+    public static async Task<SeedChannel> ConnectAsync(HostAddress address, ClusterTls? tls,
+        CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
@@ -30,7 +31,8 @@ internal sealed class SeedChannel : IDisposable
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(ConnectTimeout);
             await socket.ConnectAsync(address.Host, address.Port, limit.Token);
-            return new SeedChannel(SeedStream.Over(socket));
+            return new SeedChannel(
+                await SeedStream.OverAsync(socket, tls?.Begin(TlsPeer.Silo), isServer: false, limit.Token));
         }
         catch
         {

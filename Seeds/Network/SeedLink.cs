@@ -4,7 +4,7 @@ namespace Orleans.Raft.Seeds;
 internal sealed record SeedContact(string Node, SeedHello Hello, SeedChannel Channel);
 
 /// <summary>Keeps one connection to an address open, and knows which seed answers there.</summary>
-internal sealed class SeedLink(HostAddress address)
+internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
 {
     private const int QuickRetries = 50;
 
@@ -34,13 +34,15 @@ internal sealed class SeedLink(HostAddress address)
         {
             try
             {
-                using SeedChannel channel = await SeedChannel.ConnectAsync(Address, stopping);
+                using SeedChannel channel = await SeedChannel.ConnectAsync(Address, tls, stopping);
                 await using CancellationTokenRegistration closing = stopping.Register(channel.Dispose);
                 await ExchangeHellosAsync(channel, introduce, hear);
             }
             catch (Exception failure) when (SeedStream.IsBroken(failure))
             {
                 Problem = failure is TimeoutException or OperationCanceledException ? "no answer" : failure.Message;
+                if (failure is IOException && _contact is null)
+                    Problem = $"{Problem.TrimEnd('.')} (as a seed does if it needs TLS or another certificate)";
             }
             _contact = null;
             _tried.TrySetResult();

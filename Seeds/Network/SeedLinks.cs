@@ -9,8 +9,9 @@ namespace Orleans.Raft.Seeds;
 /// </summary>
 /// <param name="keepsGroup">Whether to stay with the first group that answers. A silo must, because another group has
 /// another membership table. A client may follow a cluster that was set up anew.</param>
-internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds, bool keepsGroup)
-    : INetwork, IAsyncDisposable
+/// <param name="tls">Null for plain text.</param>
+internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds, bool keepsGroup,
+    ClusterTls? tls = null) : INetwork, IAsyncDisposable
 {
     private const int MaxLearned = 256;
 
@@ -23,8 +24,10 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
 
     public string ClusterId => clusterId;
 
+    public ClusterTls? Tls => tls;
+
     /// <summary>The links to the seeds on the list.</summary>
-    public IReadOnlyList<SeedLink> Listed { get; } = [.. seeds.Distinct().Select(seed => new SeedLink(seed))];
+    public IReadOnlyList<SeedLink> Listed { get; } = [.. seeds.Distinct().Select(seed => new SeedLink(seed, tls))];
 
     /// <summary>The seeds of this cluster that answer, sorted by name.</summary>
     public IReadOnlyList<SeedContact> Contacts
@@ -91,7 +94,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
                     known.Address = address;
                     known.Contact?.Channel.Dispose();
                 }
-                else if (_learned.Count < MaxLearned) Run(_learned[node] = new SeedLink(address));
+                else if (_learned.Count < MaxLearned) Run(_learned[node] = new SeedLink(address, tls));
             }
         }
     }

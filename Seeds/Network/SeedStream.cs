@@ -1,5 +1,8 @@
 using System.Buffers.Binary;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
 
 namespace Orleans.Raft.Seeds;
 
@@ -33,15 +36,32 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     // Not disposed of: writers that still wait must get their turn, and then fail on the closed stream.
     private readonly SemaphoreSlim _writing = new(1);
 
-    public static SeedStream Over(Socket socket)
+    /// <param name="tls">Null for plain text.</param>
+    /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>
+    public static async Task<SeedStream> OverAsync(Socket socket, TlsHandshake? tls, bool isServer,
+        CancellationToken cancellationToken)
     {
         socket.NoDelay = true;
-        return new SeedStream(new NetworkStream(socket, ownsSocket: true));
+        var plain = new NetworkStream(socket, ownsSocket: true);
+        if (tls is null) return new SeedStream(plain);
+        var secured = new SslStream(plain);
+        try
+        {
+            await (isServer ? secured.AuthenticateAsServerAsync(tls.AsServer(new()), cancellationToken)
+                : secured.AuthenticateAsClientAsync(tls.AsClient(new()), cancellationToken));
+            return new SeedStream(secured);
+        }
+        catch (Exception failure) when (IsBroken(failure) || failure is CryptographicException)
+        {
+            await secured.DisposeAsync();
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new AuthenticationException(tls.Problem, failure);
+        }
     }
 
     /// <summary>Whether an exception means that a connection cannot be made or used any more.</summary>
     public static bool IsBroken(Exception failure) => failure is IOException or SocketException or InvalidDataException
-        or ObjectDisposedException or TimeoutException or OperationCanceledException;
+        or ObjectDisposedException or TimeoutException or OperationCanceledException or AuthenticationException;
 
     /// <exception cref="InvalidDataException">The other side speaks another protocol.</exception>
     public async Task<SeedMessage> ReadAsync(CancellationToken cancellationToken)

@@ -13,9 +13,9 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
     private bool _hasFoundGateways;
 
     public SeedGatewayList(string clusterId, IReadOnlyList<HostAddress> seeds, TimeSpan refreshPeriod,
-        KvClientOptions? options = null)
+        KvClientOptions? options = null, ClusterTls? tls = null)
     {
-        _links = new SeedLinks(clusterId, seeds, keepsGroup: false);
+        _links = new SeedLinks(clusterId, seeds, keepsGroup: false, tls);
         _store = SeedConnection.CreateClient(_links, options);
         _table = new SeedMembershipTable(_store, clusterId);
         MaxStaleness = refreshPeriod;

@@ -51,6 +51,6 @@ internal static class SeedClustering
             services.GetOptions<EndpointOptions>(), services.GetOptions<SiloOptions>().SiloName,
             services.GetRequiredService<SiloFolder>().SeedDirectory);
         return new SeedGroup(services.GetOptions<ClusterOptions>().ClusterId, seeds, own,
-            services.GetRequiredService<ILogger<SeedGroup>>());
+            services.GetRequiredService<ILogger<SeedGroup>>(), services.GetRequiredService<SiloSecurity>().Tls);
     }
 }

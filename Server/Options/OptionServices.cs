@@ -14,10 +14,12 @@ internal static class OptionServices
     public static T GetOptions<T>(this IServiceProvider services) where T : class =>
         services.GetRequiredService<IOptions<T>>().Value;
 
-    /// <summary>Reads <see cref="OrleansRaftSiloOptions"/> from the configuration when they are first needed.</summary>
+    /// <summary>Reads <see cref="OrleansRaftSiloOptions"/> and the security settings from the configuration when they
+    /// are first needed.</summary>
     public static void ReadSiloOptions(this ISiloBuilder builder)
     {
         if (builder.Services.Has<SiloOptionsReader>()) return;
+        builder.AddSecurity();
         var reader = new SiloOptionsReader(builder.Configuration);
         builder.Services.AddSingleton(reader).AddSingleton<IValidateOptions<OrleansRaftSiloOptions>>(reader);
         builder.Services.ConfigureFirst<OrleansRaftSiloOptions>(reader.Configure);

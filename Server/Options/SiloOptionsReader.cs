@@ -23,6 +23,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Zone = Text(nameof(options.Zone));
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
+        keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
         // With a misspelt Seeds, the silo would form a cluster of its own.
         options.ReadProblems.AddRange(section.GetChildren()
             .Where(setting => !keys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))

@@ -15,14 +15,11 @@ internal static class ConnectionText
                 ? "is missing or names no Host"
                 : null;
         }
-        catch (Exception failure) when (failure is ArgumentException or FormatException)
+        // Npgsql's message names the unknown keyword, which can be the part of a password after a semicolon.
+        catch (Exception failure) when (failure is ArgumentException or FormatException or KeyNotFoundException)
         {
-            return $"is no connection string of Npgsql: {failure.Message}";
-        }
-        catch (KeyNotFoundException)
-        {
-            // Npgsql throws this for an unknown word without a value.
-            return "is no connection string of Npgsql: a word before an equals sign is unknown";
+            return "is no connection string of Npgsql: check its keywords and values, and put a password with a "
+                + "semicolon in quotes";
         }
     }
 }

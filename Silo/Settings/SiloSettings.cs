@@ -28,6 +28,7 @@ internal sealed record SiloSettings
         ("Address", "--address", "Where others reach this silo: an IPv4 or IPv6 address, or a host name that "
             + "resolves to one (default 127.0.0.1)."),
         ("ListenAny", "--listen-any", "Listen on all addresses of this machine, not only on --address."),
+        .. SecuritySettings.All,
         ("HealthPort", "--health-port", "The port of /health/live and /health/ready, on all addresses "
             + "(default: none)."),
         ("Otlp", "--otlp", "Where metrics and traces go: the OTLP endpoint of an OpenTelemetry collector over HTTP, "
@@ -108,7 +109,7 @@ internal sealed record SiloSettings
             StopWithin = TimeSpan.FromSeconds(reader.Number("StopWithin", 5, 1, 600) ?? 0),
             Collector = reader.Endpoint("Otlp"),
         };
-        problems = reader.Problems;
+        problems = [.. reader.Problems, .. SecuritySettings.Check(configuration.GetSection(Section))];
         return problems.Count == 0 ? settings : null;
     }
 

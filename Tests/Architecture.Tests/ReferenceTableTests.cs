@@ -17,7 +17,7 @@ public class ReferenceTableTests
         ["Embedded"] = ["Embedded.Library", "Shell", "CommandLine"],
         ["Grains.Interfaces"] = ["Microsoft.Orleans.Sdk"],
         ["Grains"] = ["KeyValue", "Grains.Interfaces", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Server"],
-        ["Seeds"] = ["KeyValue", "Storage", "Microsoft.Orleans.Core"],
+        ["Seeds"] = ["KeyValue", "Storage", "Microsoft.Orleans.Core", "Microsoft.Orleans.Connections.Security"],
         ["Extensions"] = ["KeyValue"],
         ["Server"] = ["Grains", "Seeds", "Extensions", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Reminders",
             "Microsoft.Orleans.Transactions"],

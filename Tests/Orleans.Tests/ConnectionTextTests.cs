@@ -23,6 +23,7 @@ public sealed class ConnectionTextTests : IDisposable
         "Host=db;Port=secret",
         "Host=db;SSL Mode=secret",
         "Host=db;Password='secret",
+        "Host=db;Password=a;secret=b",
     ];
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);

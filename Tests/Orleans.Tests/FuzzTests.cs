@@ -177,7 +177,10 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         private static bool NamesItsKey(string problem) => SiloSettings.All.Any(option =>
             problem.StartsWith($"{SiloSettings.Section}:{option.Key} ({option.Option}) is '",
-                StringComparison.Ordinal));
+                StringComparison.Ordinal))
+            // A security setting is named without its value, and also if it is misspelt.
+            || OrleansRaftSiloSecurityOptions.KeyPrefixes.Any(prefix =>
+                problem.StartsWith($"{SiloSettings.Section}:{prefix}", StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>The value of the kv tool's option <c>--gateways</c>.</summary>

@@ -40,7 +40,9 @@ public sealed partial class OptionsDocumentTests
             else Assert.Equal((row.Key, without), (row.Key, Print((row.Key, row.Default == "off" ? "false" : row.Default))));
             string? another = row.Default == "off" ? "true"
                 : int.TryParse(row.Default, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
-            if (another is not null && row.Key != "Join") Assert.NotEqual(without, Print((row.Key, another)));
+            // These two are refused without further options.
+            if (another is not null && row.Key is not ("Join" or "TlsOptionalClientCert"))
+                Assert.NotEqual(without, Print((row.Key, another)));
         }
     }
 

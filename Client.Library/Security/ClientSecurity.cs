@@ -1,0 +1,85 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.Seeds;
+using Orleans.Runtime.Messaging;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>A client's certificates and token, kept up to date with their files. The token is sent once for each
+/// connection, and is never part of a grain call.</summary>
+internal sealed class ClientSecurity : IDisposable
+{
+    private readonly Reloaded<string[]> _tokens;
+    private readonly SecurityLog _log;
+    private readonly ReloadTimer? _timer;
+    private volatile string? _refusal;
+
+    /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
+    public ClientSecurity(IOptions<OrleansRaftClientSecurityOptions> options, ILoggerFactory loggers)
+    {
+        OrleansRaftClientSecurityOptions given = options.Value;
+        ILogger logger = loggers.CreateLogger(SecurityLog.Category);
+        _log = new SecurityLog(logger);
+        Tls = given.UsesTls ? new ClusterTls(given, isSilo: false) : null;
+        var token = SettingSource.OfSecret(nameof(given.Token), given.Token, given.TokenFile);
+        _tokens = new("tokens", [token], files => TokenList.Parse(token, files[0]));
+        if (Tls is null && !token.IsSet) return;
+        _timer = new ReloadTimer(() =>
+        {
+            Tls?.Refresh(logger);
+            _tokens.Refresh(logger);
+        });
+    }
+
+    /// <summary>Null if traffic is plain.</summary>
+    public ClusterTls? Tls { get; }
+
+    /// <summary>The last failure to connect that was due to TLS or the token; null if there was none.</summary>
+    public string? Refusal => _refusal;
+
+    public void Protect(IConnectionBuilder builder)
+    {
+        if (Tls is { } tls) builder.ConnectWithTls(tls, (connection, why) => throw Refused(connection, why));
+        builder.Use(next => connection => GreetAsync(connection, next));
+    }
+
+    public void Dispose() => _timer?.Dispose();
+
+    private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        IDuplexPipe transport = connection.Transport;
+        var input = new CheckedReader(transport.Input, () => RequireWelcomeAsync(connection, transport.Input));
+        connection.Transport = new DuplexPipe(input, transport.Output);
+        try
+        {
+            if (_tokens.Value is [string token, ..]) await GatewayGreeting.WriteAsync(transport.Output, token);
+            await next(connection);
+        }
+        // In TLS 1.3 the client's handshake ends before the server has checked the client's certificate.
+        catch (Exception failure) when (Tls is not null && !input.HasPassed
+            && failure is IOException or OperationCanceledException)
+        {
+            throw Refused(connection, "it closed the connection after the TLS handshake, as it does if the client's "
+                + "certificate is missing or not trusted");
+        }
+        finally
+        {
+            connection.Transport = transport;
+        }
+    }
+
+    private async Task RequireWelcomeAsync(ConnectionContext connection, PipeReader input)
+    {
+        if (await GatewayGreeting.ReadAsync(input, CancellationToken.None) is { } why)
+            throw Refused(connection, string.Concat(why.Where(letter => !char.IsControl(letter))));
+    }
+
+    private ConnectionFailedException Refused(ConnectionContext connection, string why)
+    {
+        _log.NotConnected(connection.RemoteEndPoint, why);
+        return new ConnectionFailedException(
+            _refusal = $"No connection to the silo at {connection.RemoteEndPoint}: {why}.");
+    }
+}

@@ -1,0 +1,49 @@
+using System.CommandLine;
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>The options of <c>kv</c> for TLS and its token. They override the same settings in the
+/// environment.</summary>
+internal sealed class KvSecurityOptions
+{
+    private static readonly (string Key, string Description)[] Settings =
+    [
+        ("TlsCa", "The file with the root certificates to trust. It switches TLS on."),
+        ("TlsCert", "The file with this client's certificate and its intermediates, in PEM or PFX."),
+        ("TlsKey", "The PEM file with the private key, unless that is in --tls-cert."),
+        ("TlsPasswordFile", "The file with the password of the PFX file or of the key."),
+        ("TlsSiloNames", "Trust only silos whose certificates have one of these names, comma-separated."),
+        ("TokenFile", "The file with the token for data or for administration. OrleansRaft__Token may hold the token "
+            + "instead."),
+    ];
+
+    private readonly Dictionary<string, Option<string>> _options = Settings.ToDictionary(setting => setting.Key,
+        setting => new Option<string>(SecuritySettingException.OptionOf(setting.Key))
+        {
+            Description = $"{setting.Description} Environment: OrleansRaft__{setting.Key}.",
+        });
+
+    public static IEnumerable<string> Names =>
+        Settings.Select(setting => SecuritySettingException.OptionOf(setting.Key));
+
+    public IEnumerable<Option> Options => _options.Values;
+
+    /// <summary>The section OrleansRaft of the environment and the options, as configuration. Other sections are left
+    /// out, because Orleans would apply its own.</summary>
+    public IEnumerable<KeyValuePair<string, string?>> Read(ParseResult parsed) => new ConfigurationBuilder()
+        .AddEnvironmentVariables().AddInMemoryCollection(ReadOptions(parsed)).Build().GetSection("OrleansRaft")
+        .AsEnumerable();
+
+    private IEnumerable<KeyValuePair<string, string?>> ReadOptions(ParseResult parsed)
+    {
+        foreach ((string key, Option<string> option) in _options)
+        {
+            if (parsed.GetValue(option) is not { } value) continue;
+            yield return new($"OrleansRaft:{key}", value);
+            // A file on the command line also overrides the secret itself in the environment.
+            if (key.EndsWith("File", StringComparison.Ordinal)) yield return new($"OrleansRaft:{key[..^4]}", null);
+        }
+    }
+}

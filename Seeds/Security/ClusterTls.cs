@@ -1,0 +1,54 @@
+using Microsoft.Extensions.Logging;
+
+namespace Orleans.Raft.Seeds;
+
+/// <summary>The TLS of one silo or client, for Orleans' connections and those to seeds. Any thread may begin a
+/// handshake.</summary>
+internal sealed class ClusterTls
+{
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromHours(1);
+
+    private readonly Reloaded<TlsCertificates> _certificates;
+    private DateTimeOffset _nextWarning;
+
+    /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
+    public ClusterTls(OrleansRaftTlsOptions options, bool isSilo)
+    {
+        var roots = SettingSource.OfFile(nameof(options.TlsCa), options.TlsCa);
+        var own = SettingSource.OfFile(nameof(options.TlsCert), options.TlsCert);
+        var key = SettingSource.OfFile(nameof(options.TlsKey), options.TlsKey);
+        var password =
+            SettingSource.OfSecret(nameof(options.TlsPassword), options.TlsPassword, options.TlsPasswordFile);
+        var silos = new CertificateNames(nameof(options.TlsSiloNames), options.TlsSiloNames);
+        if (!own.IsSet && (isSilo || key.IsSet || password.IsSet))
+            throw own.Refuse("is missing; the other TLS settings need a certificate");
+        if (!roots.IsSet) throw roots.Refuse("is missing; TLS needs the file with the root certificates to trust");
+        _certificates = new("certificates", [own, key, password, roots], files =>
+        {
+            var read = new TlsCertificates(!own.IsSet ? null : CertificateFiles.ReadOwn(files[0],
+                    key.IsSet ? files[1] : null, SettingSource.TextOf(files[2]).TrimEnd('\r', '\n')),
+                CertificateFiles.ReadRoots(files[3]), silos);
+            if (isSilo) read.RequireSilo();
+            return read;
+        });
+    }
+
+    /// <summary>What a silo asks of callers on the ports that clients use.</summary>
+    public TlsPeer Clients { get; init; } = TlsPeer.Certified;
+
+    /// <summary>When this process's certificate expires; null if it has none.</summary>
+    public DateTimeOffset? End => _certificates.Value.Own?.TargetCertificate.NotAfter.ToUniversalTime();
+
+    public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value, expected);
+
+    /// <summary>Takes up changed files, and warns in the last tenth of the certificate's life.</summary>
+    public void Refresh(ILogger logger)
+    {
+        _certificates.Refresh(logger);
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        if (_certificates.Value.Own?.TargetCertificate is not { } own || now < _nextWarning
+            || now < own.NotAfter - (own.NotAfter - own.NotBefore) / 10) return;
+        _nextWarning = now + WarningPeriod;
+        SecurityLog.Expires(logger, own.NotAfter.ToUniversalTime());
+    }
+}

@@ -1,0 +1,70 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+
+namespace Orleans.Raft.Seeds;
+
+/// <summary>Logs refusals. Refused processes try again many times a second, so the same refusal is logged once in ten
+/// seconds. Any thread may call it.</summary>
+internal sealed partial class SecurityLog(ILogger logger)
+{
+    public const string Category = "Orleans.Raft.Security";
+
+    private const int MaxPerPeriod = 1000;
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<string> _logged = [];
+    private long _periodStart;
+
+    public void RefusedConnection(EndPoint? caller, string port, string why)
+    {
+        if (IsNew($"{(caller as IPEndPoint)?.Address} {port} {why}")) LogConnection(logger, caller, port, why);
+    }
+
+    public void RefusedCall(string caller, string call, string needed)
+    {
+        if (IsNew($"{caller} {call}")) LogCall(logger, call, caller, needed);
+    }
+
+    public void NotConnected(EndPoint? silo, string why)
+    {
+        if (IsNew($"{silo} {why}")) LogNotConnected(logger, silo, why);
+    }
+
+    [LoggerMessage(300, LogLevel.Information, "The files have changed, and the new {What} are in use.")]
+    public static partial void Reloaded(ILogger logger, string what);
+
+    [LoggerMessage(301, LogLevel.Warning, "The previous {What} stay in use: {Why}")]
+    public static partial void NotReloaded(ILogger logger, string what, string why);
+
+    [LoggerMessage(302, LogLevel.Warning, "The certificate in OrleansRaft:TlsCert is valid only until {End:u}. Replace "
+        + "its files; no restart is needed.")]
+    public static partial void Expires(ILogger logger, DateTime end);
+
+    [LoggerMessage(303, LogLevel.Warning, "This silo {Notice}. Anybody who reaches its ports can read and change "
+        + "everything, even without a token. Set OrleansRaft:TlsCert, TlsKey and TlsCa.")]
+    public static partial void Exposed(ILogger logger, string notice);
+
+    [LoggerMessage(304, LogLevel.Warning, "Refused a connection from {Caller} to the {Port} port: {Why}.")]
+    private static partial void LogConnection(ILogger logger, EndPoint? caller, string port, string why);
+
+    [LoggerMessage(305, LogLevel.Warning, "Refused {Call} from {Caller}: only {Needed} may do that.")]
+    private static partial void LogCall(ILogger logger, string call, string caller, string needed);
+
+    [LoggerMessage(306, LogLevel.Warning, "No connection to the silo at {Silo}: {Why}.")]
+    private static partial void LogNotConnected(ILogger logger, EndPoint? silo, string why);
+
+    private bool IsNew(string refusal)
+    {
+        lock (_lock)
+        {
+            if (TimeProvider.System.GetElapsedTime(_periodStart) >= Period)
+            {
+                _logged.Clear();
+                _periodStart = TimeProvider.System.GetTimestamp();
+            }
+            return _logged.Count < MaxPerPeriod && _logged.Add(refusal);
+        }
+    }
+}

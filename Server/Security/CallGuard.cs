@@ -1,0 +1,146 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Connections;
+using Orleans.Configuration;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
+using Orleans.Serialization;
+using Orleans.Serialization.Invocation;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Checks the messages of one client before Orleans reads them. A refused request is replaced by its failure, which the
+/// gateway routes back to the client.
+/// </summary>
+/// <remarks>
+/// A grain call filter cannot do this. It does not know a call's connection, and Orleans does not verify the sender
+/// that a client writes into a message, so a client could pass for a grain.
+/// </remarks>
+internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, MessagingOptions limits, SecurityLog log)
+{
+    private const int MaxPreambleBytes = 1024;
+
+    private static readonly PipeOptions Inline = new(readerScheduler: PipeScheduler.Inline,
+        minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
+
+    private readonly HashSet<Type> _dataCalls = [];
+    private Type? _execute;
+    private bool _hasPassedPreamble;
+
+    public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        IDuplexPipe transport = connection.Transport;
+        var allowed = new Pipe(Inline);
+        using var ended = new CancellationTokenSource();
+        Task pumping = PumpAsync(transport.Input, allowed.Writer, ended.Token);
+        connection.Transport = new DuplexPipe(allowed.Reader, transport.Output);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await pumping;
+            await allowed.Reader.CompleteAsync();
+            connection.Transport = transport;
+        }
+    }
+
+    /// <summary>Ends the output when the input ends or fails. Orleans then logs the failure and closes the
+    /// connection.</summary>
+    private async Task PumpAsync(PipeReader input, PipeWriter output, CancellationToken ended)
+    {
+        try
+        {
+            while (await input.ReadAsync(ended) is { IsCanceled: false } read)
+            {
+                Access access = caller.Access;
+                if (access == Access.None)
+                {
+                    log.RefusedCall(caller.ToString(), "further calls", "a client with a valid token");
+                    break;
+                }
+                input.AdvanceTo(Pass(read.Buffer, output, access), read.Buffer.End);
+                if ((await output.FlushAsync(ended)).IsCompleted || read.IsCompleted) break;
+            }
+            await output.CompleteAsync();
+        }
+        catch (Exception failure)
+        {
+            await output.CompleteAsync(failure);
+        }
+        await input.CompleteAsync();
+    }
+
+    /// <returns>Where the first incomplete message begins.</returns>
+    private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
+    {
+        if (!_hasPassedPreamble)
+        {
+            var reader = new SequenceReader<byte>(bytes);
+            if (!reader.TryReadLittleEndian(out int length)) return bytes.Start;
+            if ((uint)length > MaxPreambleBytes) throw new InvalidDataException("The caller is no Orleans client.");
+            if (reader.Remaining < length) return bytes.Start;
+            Copy(bytes.Slice(0, sizeof(int) + length), output);
+            bytes = bytes.Slice(sizeof(int) + length);
+            _hasPassedPreamble = true;
+        }
+        while (OrleansMessage.Find(bytes, limits) is { } message)
+        {
+            // Responses come from the client's observers, and call nothing.
+            if (access == Access.Administration || message.IsResponse || Check(message) is not { } refusal)
+                Copy(message.Bytes, output);
+            else if (message.AwaitsResponse) output.Write(message.Fail(refusal, serializer));
+            bytes = bytes.Slice(message.Bytes.End);
+        }
+        return bytes.Start;
+    }
+
+    private Exception? Check(OrleansMessage message)
+    {
+        try
+        {
+            if (FindAdministration(message) is not { } call) return null;
+            log.RefusedCall(caller.ToString(), call, "an administrator");
+            return new KvGrainException(AccessDeniedException.ErrorCode, $"The silo refused {call}, which needs an "
+                + $"administrator's token or certificate. This client has {caller.Credentials}.");
+        }
+        // The silo does not know the method. Orleans would answer the same.
+        catch (TypeLoadException failure)
+        {
+            return failure;
+        }
+    }
+
+    private string? FindAdministration(OrleansMessage message)
+    {
+        Type type = message.ReadBodyType(serializer) ?? typeof(object);
+        if (_dataCalls.Contains(type)) return null;
+        if (type != _execute)
+        {
+            if (type.IsAbstract || !type.IsAssignableTo(typeof(IInvokable))) return "a message that is no call";
+            var call = (IInvokable)RuntimeHelpers.GetUninitializedObject(type);
+            (Type contract, string method) = (call.GetInterfaceType(), call.GetMethodName());
+            if (CallRules.IsData(contract, method))
+            {
+                _dataCalls.Add(type);
+                return null;
+            }
+            if (contract != typeof(IKvGrain) || method != nameof(IKvGrain.Execute)) return $"{contract.Name}.{method}";
+            _execute = type;
+        }
+        using var execute = (IInvokable)serializer.Deserialize<object>(message.Body)!;
+        return CallRules.FindAdministration(new GroupId((uint)execute.GetArgument(0)!),
+            (RequestKind)(byte)execute.GetArgument(1)!, (byte[]?)execute.GetArgument(2));
+    }
+
+    private static void Copy(ReadOnlySequence<byte> bytes, PipeWriter output)
+    {
+        foreach (ReadOnlyMemory<byte> part in bytes) output.Write(part.Span);
+    }
+}

@@ -1,0 +1,73 @@
+using System.Reflection;
+using Orleans.Metadata;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Lists what a client with access to data may call. Every other call of the store or of Orleans needs an
+/// administrator, so a new kind of call does too until it is listed here.</summary>
+internal static class CallRules
+{
+    public static bool IsData(Type contract, string method)
+    {
+        if (contract == typeof(IKvGrain))
+            return method is nameof(IKvGrain.Put) or nameof(IKvGrain.Get) or nameof(IKvGrain.Delete)
+                or nameof(IKvGrain.Append) or nameof(IKvGrain.CompareAndSet) or nameof(IKvGrain.Batch)
+                or nameof(IKvGrain.Scan) or nameof(IKvGrain.Read) or nameof(IKvGrain.ReadMany)
+                or nameof(IKvGrain.Commit) or nameof(IKvGrain.GetChanges);
+        if (contract == typeof(IRouterGrain))
+            return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
+                or nameof(IRouterGrain.GetStatus);
+        // Every client reads the manifest, which lists the cluster's grain types.
+        if (contract.IsAssignableTo(typeof(ISystemTarget)))
+            return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";
+        return contract.Assembly.GetName().Name switch
+        {
+            "Orleans.Raft.Grains.Interfaces" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Server"
+                or "Orleans.Raft.Silo" => false,
+            "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
+            _ => !contract.Assembly.IsDefined(typeof(FrameworkPartAttribute)) || contract.Name
+                is "IAsyncEnumerableGrainExtension" or "ICancellationSourcesExtension"
+                or "IGrainCallCancellationExtension",
+        };
+    }
+
+    /// <summary>Names what needs an administrator in a call of <see cref="IKvGrain.Execute"/>; null if nothing
+    /// does.</summary>
+    public static string? FindAdministration(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
+    {
+        if (kind == RequestKind.Administer)
+        {
+            if (!AdministrationCodec.TryDecodeRequest(batch, out AdministrationRequest request))
+                return "a request of administration";
+            return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest
+                ? null
+                : request.GetType().Name;
+        }
+        if (group == GroupId.Meta) return "a request to the meta group";
+        return kind switch
+        {
+            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => null,
+            RequestKind.Write => FindCommand(batch),
+            _ => $"a request of kind {kind}",
+        };
+    }
+
+    private static string? FindCommand(ReadOnlySpan<byte> batch)
+    {
+        var commands = new CommandBatchReader(batch);
+        while (commands.MoveNext())
+        {
+            OperationKind? kind = Operation.KindOf(commands.Operation);
+            if (!IsData(kind)) return kind is null ? "an unknown command" : $"the command {kind}";
+        }
+        return commands.IsMalformed ? "a batch in an unknown format" : null;
+    }
+
+    private static bool IsData(OperationKind? kind) => kind is OperationKind.Put or OperationKind.Append
+        or OperationKind.Delete or OperationKind.CompareAndSet or OperationKind.Batch or OperationKind.OpenSession
+        or OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide or OperationKind.Finish
+        or OperationKind.Forget or OperationKind.Resolve;
+}

@@ -1,0 +1,60 @@
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Hosting;
+
+/// <summary>A silo's TLS, and which clients may do what. With none set, traffic is plain and every client may do
+/// everything. All silos of a cluster need the same rules.</summary>
+public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
+{
+    /// <summary>The keys in the configuration. A silo may share it with clients, so theirs are among them.</summary>
+    internal static readonly string[] Keys =
+        [.. typeof(OrleansRaftSiloSecurityOptions).GetProperties().Select(key => key.Name), "Token", "TokenFile"];
+
+    internal static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];
+
+    /// <summary>Whether clients may connect without a certificate. Silos always need one. Default: false.</summary>
+    public bool TlsOptionalClientCert { get; set; }
+
+    /// <summary>The tokens of administrators, one on each line, of at least 16 characters.</summary>
+    public string? AdminToken { get; set; }
+
+    /// <summary>A file that holds <see cref="AdminToken"/>.</summary>
+    public string? AdminTokenFile { get; set; }
+
+    /// <summary>The common names or DNS names of administrators' certificates, separated by commas; <c>*</c> matches
+    /// any text.</summary>
+    public string? AdminNames { get; set; }
+
+    /// <summary>The tokens of clients that may use data and call the application's grains. Without these and
+    /// <see cref="DataNames"/>, every client may.</summary>
+    public string? DataToken { get; set; }
+
+    /// <summary>A file that holds <see cref="DataToken"/>.</summary>
+    public string? DataTokenFile { get; set; }
+
+    /// <summary>The names of the certificates that may use data, written like <see cref="AdminNames"/>.</summary>
+    public string? DataNames { get; set; }
+
+    internal override void Read(IConfigurationSection section)
+    {
+        // With a misspelt key, the silo would run unprotected.
+        foreach (string key in section.GetChildren().Select(setting => setting.Key)
+            .Except(Keys, StringComparer.OrdinalIgnoreCase))
+        {
+            if (KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)))
+                throw new SecuritySettingException(key,
+                    $"is not a setting; those for security are {string.Join(", ", Keys.Order())}");
+        }
+        base.Read(section);
+        TlsOptionalClientCert = bool.TryParse(section[nameof(TlsOptionalClientCert)] ?? "false", out bool isOptional)
+            ? isOptional
+            : throw new SecuritySettingException(nameof(TlsOptionalClientCert), "must be true or false");
+        AdminToken = ReadText(section, nameof(AdminToken));
+        AdminTokenFile = ReadText(section, nameof(AdminTokenFile));
+        AdminNames = section.GetSection(nameof(AdminNames)).ReadList();
+        DataToken = ReadText(section, nameof(DataToken));
+        DataTokenFile = ReadText(section, nameof(DataTokenFile));
+        DataNames = section.GetSection(nameof(DataNames)).ReadList();
+    }
+}

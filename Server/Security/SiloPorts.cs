@@ -1,0 +1,77 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Raft.Seeds;
+using Orleans.Serialization;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Puts TLS and the access rules on Orleans' connections. They come after the application's own steps, so that
+/// the guard reads the same bytes as Orleans.</summary>
+internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services)
+    : IPostConfigureOptions<SiloConnectionOptions>
+{
+    private const string Gateway = "gateway";
+
+    private static readonly TimeSpan GreetingLimit = TimeSpan.FromSeconds(30);
+
+    private readonly SecurityLog _log = new(security.Logger);
+
+    public void PostConfigure(string? name, SiloConnectionOptions options)
+    {
+        if (security.Tls is { } tls)
+        {
+            options.ConfigureSiloOutboundConnection(builder =>
+                builder.ConnectWithTls(tls, (connection, why) => _log.NotConnected(connection.RemoteEndPoint, why)));
+            options.ConfigureSiloInboundConnection(builder => RequireTls(builder, tls, TlsPeer.Silo, "silo"));
+            options.ConfigureGatewayInboundConnection(builder => RequireTls(builder, tls, tls.Clients, Gateway));
+        }
+        // A silo without rules accepts tokens too, so that clients can get theirs first.
+        options.ConfigureGatewayInboundConnection(builder =>
+            builder.Use(next => connection => AdmitAsync(connection, next)));
+    }
+
+    /// <summary>A probe connects and sends nothing. It fails at the first read here, and is no refusal.</summary>
+    private void RequireTls(IConnectionBuilder builder, ClusterTls tls, TlsPeer expected, string port) =>
+        builder.Use(next => async connection =>
+        {
+            if (TlsHandshake.Begins(
+                await InTimeAsync(limit => GatewayGreeting.PeekAsync(connection.Transport.Input, 2, limit))))
+            {
+                await next(connection);
+                return;
+            }
+            _log.RefusedConnection(connection.RemoteEndPoint, port, TlsHandshake.NoTls);
+            if (port == Gateway) await RefuseAsync(connection, "it accepts only TLS");
+        }).AcceptTls(tls, expected, (connection, why) => _log.RefusedConnection(connection.RemoteEndPoint, port, why));
+
+    private async Task AdmitAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint,
+            connection.Features.Get<TlsHandshake>(),
+            await InTimeAsync(limit => GatewayGreeting.ReadAsync(connection.Transport.Input, limit)));
+        if (security.Rules.Everybody == Access.Administration) await next(connection);
+        else if (caller.Access != Access.None)
+            await new CallGuard(caller, services.GetRequiredService<Serializer>(),
+                services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value, _log).RunAsync(connection, next);
+        else
+        {
+            _log.RefusedConnection(connection.RemoteEndPoint, Gateway, $"it has {caller.Credentials}");
+            await RefuseAsync(connection, $"it refuses a client with {caller.Credentials}");
+        }
+    }
+
+    /// <summary>Tells the client why, and lets it close the connection. Closing first could discard the text.</summary>
+    private static async Task RefuseAsync(ConnectionContext connection, string why)
+    {
+        await GatewayGreeting.WriteAsync(connection.Transport.Output, why);
+        await Task.WhenAny(Task.Delay(TimeSpan.FromSeconds(5), connection.ConnectionClosed));
+    }
+
+    private static async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> read)
+    {
+        using var limit = new CancellationTokenSource(GreetingLimit);
+        return await read(limit.Token);
+    }
+}

@@ -1,0 +1,62 @@
+using System.Reflection;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+public sealed class CallRulesTests
+{
+    private static readonly GroupId Group = new(1);
+
+    private static IEnumerable<MethodInfo> StoreMethods =>
+        new[] { typeof(IKvGrain), typeof(ISlotRegistryGrain), typeof(CallRules) }
+            .SelectMany(type => type.Assembly.GetTypes())
+            .Where(type => type.IsInterface && type.IsAssignableTo(typeof(IAddressable)))
+            .SelectMany(type => type.GetMethods());
+
+    [Fact]
+    public void Only_two_interfaces_of_the_store_are_open_for_data()
+    {
+        Assert.Equal([nameof(IKvGrain), nameof(IRouterGrain)], StoreMethods
+            .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))
+            .Select(method => method.DeclaringType!.Name).Distinct().Order());
+        Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
+            .Where(method => !CallRules.IsData(typeof(IKvGrain), method)));
+    }
+
+    /// <summary>Orleans wraps such a call in one of IAsyncEnumerableGrainExtension, which the rules allow.</summary>
+    [Fact]
+    public void No_method_of_the_store_returns_an_asynchronous_sequence() =>
+        Assert.DoesNotContain(StoreMethods, method => method.ReturnType.Name == typeof(IAsyncEnumerable<>).Name);
+
+    [Fact]
+    public void Unlisted_kinds_of_request_and_the_meta_group_need_an_administrator()
+    {
+        byte[] put = Batch(OperationKind.Put);
+        Assert.Equal([0, 1, 2, 3, 5], Allowed(kind => CallRules.FindAdministration(Group, (RequestKind)kind, put)));
+        Assert.Empty(Allowed(kind => CallRules.FindAdministration(GroupId.Meta, (RequestKind)kind, put)));
+        byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
+        Assert.Equal([0], Allowed(id => CallRules.FindAdministration(new((uint)id), RequestKind.Administer, list)));
+    }
+
+    [Fact]
+    public void One_unlisted_command_makes_its_whole_batch_need_an_administrator()
+    {
+        Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20], Allowed(kind =>
+            CallRules.FindAdministration(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
+        Assert.NotNull(CallRules.FindAdministration(Group, RequestKind.Write, [0xFF]));
+    }
+
+    private static IEnumerable<int> Allowed(Func<int, string?> refusal) =>
+        Enumerable.Range(0, 256).Where(number => refusal(number) is null);
+
+    private static byte[] Batch(params OperationKind[] kinds)
+    {
+        var batch = new CommandBatchWriter();
+        foreach (OperationKind kind in kinds) batch.AddUnsessioned([(byte)kind]);
+        return batch.ToArray();
+    }
+}

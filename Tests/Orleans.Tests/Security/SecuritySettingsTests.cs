@@ -1,0 +1,105 @@
+using System.Net;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
+using Orleans.Raft.Client;
+using Orleans.Raft.CommandLine;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+using Orleans.Raft.Silo;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>The security settings of the programs.</summary>
+public sealed class SecuritySettingsTests : IDisposable
+{
+    private const string Token = "hunter2-hunter2-hunter2";
+
+    private readonly TestAuthority _authority = new();
+
+    [Theory]
+    [InlineData("AdminToken must hold", "AdminToken=hunter2")]
+    [InlineData("AdminToken must hold", "AdminToken=")]
+    [InlineData("AdminToken must hold", $"AdminToken=#{Token}")]
+    [InlineData("AdminToken must be one text", $"AdminToken:0={Token}")]
+    [InlineData("AdminTokens is not a setting", $"AdminTokens={Token}")]
+    [InlineData("(--admin-token-file) names a file that does not exist", $"AdminTokenFile={Token}")]
+    [InlineData("both set", $"AdminToken={Token}", "AdminTokenFile=tokens")]
+    [InlineData("needs an administrator", $"DataToken={Token}")]
+    [InlineData("AdminToken has too", $"AdminToken={Token}", $"DataToken={Token}")]
+    [InlineData("needs TLS", "AdminNames=ops")]
+    [InlineData("without 'CN='", "AdminNames=CN=ops")]
+    [InlineData("(--tls-cert) is missing", $"TlsPassword={Token}")]
+    [InlineData("(--tls-ca) is missing", "TlsCert=silo.pem")]
+    public void A_wrong_setting_is_refused_without_showing_a_secret(string expected, params string[] settings)
+    {
+        IConfiguration given = new ConfigurationBuilder()
+            .AddCommandLine([.. settings.Append("Name=silo-1").Select(setting => $"OrleansRaft:{setting}")]).Build();
+        Assert.Null(SiloSettings.Read(given, out IReadOnlyList<string> problems));
+        Assert.Contains(expected, Assert.Single(problems));
+        Assert.DoesNotContain("hunter2", problems[0]);
+    }
+
+    [Theory]
+    [InlineData("--admin-token", Token)]
+    [InlineData($"--tls-password={Token}")]
+    public void A_secret_on_a_command_line_is_refused_without_showing_it(params string[] arguments)
+    {
+        StrictCommandLine.Parse(new SiloArguments().Root, arguments, out string? silo);
+        StrictCommandLine.Parse(new KvArguments().Root, KvArguments.Split(arguments), out string? kv);
+        Assert.Contains("-file", silo);
+        Assert.Contains("no option", kv);
+        Assert.DoesNotContain("hunter2", silo + kv);
+    }
+
+    [Fact]
+    public void Rules_with_TLS_need_the_names_of_the_silos()
+    {
+        OrleansRaftSiloSecurityOptions options = _authority.Options("silo-1");
+        (options.AdminNames, options.DataNames) = ("ops", "*.shop.example");
+        var rules = new AccessRules(options);
+        string[] names = ["OPS", "a.shop", "devops", "silo-1"];
+        Assert.Equal([Access.Administration, Access.Data, Access.None, Access.None],
+            names.Select(name => rules.OfCertificate(_authority.Issue(name))));
+        options.TlsSiloNames = null;
+        Assert.Contains("TlsSiloNames",
+            Assert.Throws<SecuritySettingException>(() => new AccessRules(options)).Message);
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", "::1", false, null)]
+    [InlineData("192.0.2.1", "127.0.0.1", false, "listens on 192.0.2.1 without TLS")]
+    [InlineData("127.0.0.1", "0.0.0.0", false, "listens on 0.0.0.0 without TLS")]
+    [InlineData("192.0.2.1", "0.0.0.0", true, null)]
+    public void Plain_text_beyond_loopback_is_reported(string silo, string gateway, bool usesTls, string? notice)
+    {
+        using var security = new SiloSecurity(usesTls ? _authority.Options("silo-1") : new(), NullLogger.Instance);
+        Assert.Equal(notice, security.DescribeExposure(new EndpointOptions
+        {
+            AdvertisedIPAddress = IPAddress.Parse(silo),
+            GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
+        }));
+    }
+
+    [Fact]
+    public async Task The_silo_program_and_kv_use_TLS_and_a_token_without_a_clients_certificate()
+    {
+        OrleansRaftTlsOptions tls = _authority.Options("silo-1");
+        (string token, int[] ports) = (_authority.Write(Token), ReservedPorts.Next(2));
+        using ProgramProcess silo = ProgramProcess.Start("Silo", "--name", "a", "--nodes", "a", "--groups", "1",
+            "--data", _authority.NewPath(), "--silo-port", $"{ports[0]}", "--gateway-port", $"{ports[1]}",
+            "--log-segment", "1", "--tls-cert", tls.TlsCert!, "--tls-key", tls.TlsKey!, "--tls-ca", _authority.Ca,
+            "--tls-silo-names", "silo-1", "--tls-optional-client-cert", "--admin-token-file", token);
+        Assert.Equal("ready a", await silo.ReadLineAsync());
+        string[] kv = ["--gateways", $"127.0.0.1:{ports[1]}", "--tls-ca", _authority.Ca];
+
+        (int code, string output, string errors) = await ProgramProcess.RunAsync("Client", [.. kv, "balance", "off"]);
+        Assert.Contains("ERR AccessDenied: balance: The silo refused SwitchBalanceRequest", output + errors);
+        Assert.Equal(1, code);
+        (code, output, errors) =
+            await ProgramProcess.RunAsync("Client", [.. kv, "--token-file", token, "balance", "off"]);
+        Assert.True(code == 0, output + errors);
+    }
+
+    public void Dispose() => _authority.Dispose();
+}
