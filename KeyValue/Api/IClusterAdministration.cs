@@ -46,7 +46,11 @@ public interface INodeControl
 
 /// <summary>The cluster at one moment, as far as its nodes answered.</summary>
 public sealed record ClusterStatus(
-    IReadOnlyList<GroupStatus> Groups, IReadOnlyList<ReplicaStatus> Replicas, IReadOnlyList<NodeStatus> Nodes);
+    IReadOnlyList<GroupStatus> Groups, IReadOnlyList<ReplicaStatus> Replicas, IReadOnlyList<NodeStatus> Nodes)
+{
+    /// <summary>The replicas by group. Unlike the other lists, it includes the meta group.</summary>
+    public IReadOnlyList<GroupReplicas> Members { get; init; } = [];
+}
 
 /// <summary>A group. <paramref name="Leader"/> is null while none is known.</summary>
 /// <param name="Term">The leader's term or, without a leader, the highest term of any replica.</param>

@@ -29,6 +29,7 @@ public static class ClusterView
     {
         var groups = new List<GroupStatus>();
         var replicas = new List<ReplicaStatus>();
+        List<GroupReplicas> members = MetaMembers(formation, views) is { } meta ? [meta] : [];
         ILookup<GroupId, ReplicaView> byGroup = views.SelectMany(v => v.Replicas ?? [])
             .Where(replica => replica.Status.Group != GroupId.Meta)
             .ToLookup(r => r.Status.Group);
@@ -41,9 +42,18 @@ public static class ClusterView
             LogIndex commit = known.Select(r => r.Status.Commit).DefaultIfEmpty().Max();
             groups.Add(new GroupStatus(descriptor.Group, descriptor.Start, descriptor.End, leader?.Node, term, commit));
             replicas.AddRange(known.Select(r => r.Status).OrderBy(r => r.Node));
+            members.Add(new GroupReplicas(descriptor, [.. known.Select(r => r.Status)]));
         }
         return new ClusterStatus(groups, replicas,
-            [.. views.Select(v => v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0))]);
+            [.. views.Select(v => v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0))]) { Members = members };
+    }
+
+    private static GroupReplicas? MetaMembers(FormationRecord formation, IReadOnlyList<NodeView> views)
+    {
+        ReplicaView[] known = [.. views.SelectMany(v => v.Replicas ?? []).Where(r => r.Status.Group == GroupId.Meta)];
+        GroupDescriptor? newest = known.Select(r => r.Descriptor).Append(formation.Meta)
+            .Where(told => told?.Replicas.Count > 0).MaxBy(told => told!.ConfigVersion);
+        return newest is null ? null : new GroupReplicas(newest, [.. known.Select(r => r.Status)]);
     }
 
     /// <summary>

@@ -13,7 +13,8 @@ internal static class CommandTable
         new BackupCommand(), new RestoreCommand(), new CheckCommand(),
         new GroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
         new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartCommand(),
-        new IsolateCommand(), new HealCommand(), new BenchCommand(), new HelpCommand(), new ExitCommand(),
+        new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(), new HelpCommand(),
+        new ExitCommand(),
     ];
 
     /// <exception cref="ShellException">There is no such command.</exception>

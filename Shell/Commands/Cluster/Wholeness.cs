@@ -1,0 +1,82 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>Judges from successive views of a cluster whether all its groups are whole.</summary>
+/// <param name="silos">Silos that must be up, whether or not they hold replicas.</param>
+internal sealed class Wholeness(IReadOnlyList<string> silos)
+{
+    /// <summary>What each group had committed in the previous view. Under load a follower is always a little behind the
+    /// present view.</summary>
+    private Dictionary<GroupId, LogIndex> _committed = [];
+
+    /// <summary>Everything that is missing, in words; empty if the cluster is whole.</summary>
+    public IReadOnlyList<string> FindLacks(ClusterStatus status)
+    {
+        List<string> lacks = [.. LacksOfNodes(status), .. status.Members.SelectMany(LacksOf)];
+        if (status.Members.Count == 0) lacks.Add("no group has reported its replicas");
+        _committed = status.Members.Where(group => group.Replicas.Count > 0)
+            .ToDictionary(group => group.Descriptor.Group, CommitOf);
+        return lacks;
+    }
+
+    /// <summary>The groups that have no majority without a silo.</summary>
+    public static GroupId[] GroupsNeeding(string silo, ClusterStatus status)
+    {
+        HashSet<NodeName> hosted = [.. status.Nodes.Where(node => HostOf(node) == silo).Select(node => node.Node)];
+        return [.. status.Members.Select(group => group.Descriptor)
+            .Where(group => 2 * group.Replicas.Count(place => hosted.Contains(place.Node)) >= group.Replicas.Count)
+            .Select(group => group.Group)];
+    }
+
+    private static string HostOf(NodeStatus node) => node.Silo ?? node.Node.Value;
+
+    private static LogIndex CommitOf(GroupReplicas group) => group.Replicas.Max(replica => replica.Commit);
+
+    private IEnumerable<string> LacksOfNodes(ClusterStatus status)
+    {
+        HashSet<NodeName> used = [.. status.Members.SelectMany(group => group.Descriptor.Replicas).Select(r => r.Node)];
+        foreach (NodeStatus node in status.Nodes.Where(n => used.Contains(n.Node) || silos.Contains(HostOf(n))))
+        {
+            if (!node.IsUp) yield return $"{node.Node} is down";
+            else if (node.Problem is { } problem) yield return $"{node.Node} has a problem: {problem}";
+        }
+        if (status.Nodes.All(node => node.Silo is null))
+        {
+            foreach (string silo in silos.Except(status.Nodes.Select(HostOf)))
+                yield return $"{silo} is not a node of the cluster";
+            yield break;
+        }
+        // Slots move until they are spread evenly, and a slot is down while it moves.
+        ILookup<string, NodeStatus> slots = status.Nodes.Where(node => node.Silo is not null).ToLookup(HostOf);
+        int most = slots.Max(hosted => hosted.Count());
+        foreach (string silo in silos.Union(slots.Select(hosted => hosted.Key)))
+            if (slots[silo].Count() < most - 1) yield return $"{silo} does not host its share of the slots";
+    }
+
+    private IEnumerable<string> LacksOf(GroupReplicas members)
+    {
+        GroupId group = members.Descriptor.Group;
+        if (members.Replicas.Where(replica => replica.Role == "leader").MaxBy(r => r.Term) is not { } leader)
+        {
+            yield return $"{group} has no leader";
+            yield break;
+        }
+        LogIndex committed = _committed.GetValueOrDefault(group, CommitOf(members));
+        foreach (ReplicaPlacement place in members.Descriptor.Replicas)
+        {
+            string? lack = members.Replicas.FirstOrDefault(replica => replica.Node == place.Node) switch
+            {
+                null => "is not open",
+                { Role: "failed" } replica => $"has failed: {replica.Reason}",
+                _ when place.Role != ReplicaRole.Voter => "is being added or removed",
+                var replica when replica.Role is not ("leader" or "follower") || replica.Term != leader.Term =>
+                    "does not follow the leader",
+                var replica when replica.Applied < committed => "is catching up",
+                _ => null,
+            };
+            if (lack is not null) yield return $"{group} on {place.Node} {lack}";
+        }
+    }
+}
