@@ -7,7 +7,8 @@ namespace Orleans.Raft.Silo;
 /// checks.</summary>
 internal sealed class SiloArguments
 {
-    private static readonly string[] Flags = ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert"];
+    private static readonly string[] Flags =
+        ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert", "AutoJoin", "KeepFormats"];
 
     private readonly List<(string Key, Func<ParseResult, string?> Value)> _settings = [];
     private readonly Option<bool> _verbose = new("--verbose") { Description =

@@ -26,10 +26,8 @@ internal static class SiloHost
         // Standard output is for the program that starts the silo.
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
+        builder.Services.AddSiloHealth();
         // Started before the silo, and stopped after it.
-        if (endpoints.Health is { } health)
-            builder.Services.AddHostedService(services =>
-                new HealthServer(health, services.GetRequiredService<SiloNodes>));
         if (settings.Collector is { } collector)
             builder.Services.AddHostedService(_ =>
                 new TelemetryExport(collector, settings.Name, settings.Clustering.ClusterId));
@@ -71,6 +69,7 @@ internal static class SiloHost
         (FormationSettings formation, StorageSettings storage) = (settings.Formation, settings.Storage);
         raft.Nodes = formation.FormsWithAllSlots ? [] : formation.Nodes;
         raft.Joins = formation.Joins;
+        raft.KeepFormats = formation.KeepsFormats;
         raft.Groups = formation.Groups;
         raft.SplitKeys = formation.SplitKeys;
         raft.Zone = settings.Zone;

@@ -34,7 +34,8 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         }
         if (endpoints.FindPortInUse() is { } taken) return Refuse("PortInUse", taken);
         using IHost host = SiloHost.Build(settings, endpoints, configuration);
-        if (await StartAsync(host, endpoints, signals.First, starting.Token) is { } exitCode) return exitCode;
+        await using var probes = new HealthServer();
+        if (await StartAsync(host, probes, endpoints, signals.First, starting.Token) is { } exitCode) return exitCode;
         if (!settings.Storage.FlushToDisk)
             await Console.Error.WriteLineAsync("Warning: --no-fsync acknowledges writes before they are on the disk; a "
                 + "power failure may lose acknowledged writes.");
@@ -52,12 +53,14 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
 
     /// <summary>Starts the silo and waits until it serves.</summary>
     /// <returns>Null if it serves; otherwise it has ended, with this exit code.</returns>
-    private async Task<int?> StartAsync(IHost host, SiloEndpoints endpoints, Task stopSignal,
+    private async Task<int?> StartAsync(IHost host, HealthServer probes, SiloEndpoints endpoints, Task stopSignal,
         CancellationToken cancellationToken)
     {
         bool isStarted = false;
         try
         {
+            if (endpoints.Health is { } port)
+                await probes.StartAsync(port, host.Services.GetRequiredService<OrleansRaftHealth>(), cancellationToken);
             if (settings.Clustering.UsesSeeds) await host.StartAsync(cancellationToken);
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;

@@ -141,7 +141,7 @@ public sealed class SiloNode : IAsyncDisposable
             Logger = _logger,
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
-            HasOlderHosts = Options.Slots is null ? null : _versions.HasOlderSilo,
+            HasOlderHosts = Options.KeepFormats ? () => true : Options.Slots is null ? null : _versions.HasOlderSilo,
         }, context => Options.OpenStorage(Name, context), _network);
     }
 

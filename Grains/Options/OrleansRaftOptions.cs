@@ -71,6 +71,10 @@ public sealed class OrleansRaftOptions
     /// <summary>How long to wait for the reply to a frame before it counts as lost. Default 500 ms.</summary>
     public TimeSpan FrameTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Whether the cluster keeps the formats of the previous version after an upgrade, so that it can go back.
+    /// Features that need the new formats are refused. It has no effect once they are in use. Default false.</summary>
+    public bool KeepFormats { get; set; }
+
     /// <summary>Whether the application's grains depend on the store. Then the replicas of a silo that shuts down work
     /// until all grains have been deactivated, and the host starts and stops the node.</summary>
     internal bool OutlivesGrains { get; set; }

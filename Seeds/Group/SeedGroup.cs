@@ -45,6 +45,19 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Why this seed cannot work again until it is restarted; null if it works or is not a seed.</summary>
     public string? Failure => _node?.Failure;
 
+    /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
+    public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
+
+    /// <summary>Whether this silo cannot go on until more seeds are started. A seed that is merely silent may be
+    /// running, with the fault on this side.</summary>
+    public bool NeedsAbsentSeeds => (Links.Holders.Count == 0 || !HasHeardEnough)
+        && Links.Listed.Any(link => link.IsAbsent) && Links.Listed.All(link => link.IsAbsent
+            || (link.Contact is { } seed && Links.WhyForeign(seed.Hello) is null));
+
+    /// <summary>A seed that has run alone must hear all others on its list: one of them may have run alone
+    /// too.</summary>
+    private bool HasHeardEnough => _node?.Record?.Members.Count != 1 || Links.Listed.All(l => l.Contact is not null);
+
     /// <summary>The silos that formed the group, if this one was among them with its present directory; else
     /// null.</summary>
     public IReadOnlyList<string>? Founders =>
@@ -65,8 +78,7 @@ internal sealed class SeedGroup : IAsyncDisposable
         long noticed = TimeProvider.System.GetTimestamp();
         while (true)
         {
-            // A seed that has run alone must hear all others on its list: one of them may have run alone too.
-            bool hasHeardEnough = _node?.Record?.Members.Count != 1 || Links.Listed.All(l => l.Contact is not null);
+            bool hasHeardEnough = HasHeardEnough;
             RequireOneCluster();
             if (_node is { IsOpen: false } && ChooseNodes(_node) is { } nodes) await _node.OpenAsync(nodes);
             if (Failure is { } failure) throw new FormationException(failure);

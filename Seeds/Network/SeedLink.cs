@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace Orleans.Raft.Seeds;
 
 /// <summary>A seed that answers, with its latest hello.</summary>
@@ -14,6 +16,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
 
     private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile SeedContact? _contact;
+    private volatile bool _isEnded;
     private int _failures;
 
     /// <summary>Where the next connection goes.</summary>
@@ -25,21 +28,31 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
     /// <summary>Why the last connection failed.</summary>
     public string Problem { get; private set; } = "no answer yet";
 
+    /// <summary>Whether the last attempt showed that nothing runs there: the name does not exist, or the port is
+    /// closed.</summary>
+    public bool IsAbsent { get; private set; }
+
     /// <summary>Completes when the first attempt has succeeded or failed.</summary>
     public Task Tried => _tried.Task;
 
+    /// <summary>Makes the link close its connection after the next hello, and open no other.</summary>
+    public void End() => _isEnded = true;
+
     public async Task RunAsync(Func<SeedHello> introduce, Action<SeedHello> hear, CancellationToken stopping)
     {
-        while (!stopping.IsCancellationRequested)
+        while (!stopping.IsCancellationRequested && !_isEnded)
         {
             try
             {
                 using SeedChannel channel = await SeedChannel.ConnectAsync(Address, tls, stopping);
                 await using CancellationTokenRegistration closing = stopping.Register(channel.Dispose);
+                IsAbsent = false;
                 await ExchangeHellosAsync(channel, introduce, hear);
             }
             catch (Exception failure) when (SeedStream.IsBroken(failure))
             {
+                IsAbsent = (failure as SocketException)?.SocketErrorCode
+                    is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData;
                 Problem = failure is TimeoutException or OperationCanceledException ? "no answer" : failure.Message;
                 if (failure is IOException && _contact is null)
                     Problem = $"{Problem.TrimEnd('.')} (as a seed does if it needs TLS or another certificate)";
@@ -50,10 +63,10 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
         }
     }
 
-    /// <summary>Ends only by an exception, when the connection breaks.</summary>
+    /// <summary>Throws when the connection breaks.</summary>
     private async Task ExchangeHellosAsync(SeedChannel channel, Func<SeedHello> introduce, Action<SeedHello> hear)
     {
-        while (true)
+        while (!_isEnded)
         {
             SeedHello hello = SeedHello.Decode(
                 await channel.CallAsync(SeedMessageKind.Hello, introduce().Encode(), HelloTimeout));

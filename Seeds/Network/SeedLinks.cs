@@ -43,6 +43,15 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
+    /// <summary>How many seeds that are not on the list this process connects to.</summary>
+    public int LearnedCount
+    {
+        get
+        {
+            lock (_lock) return _learned.Count;
+        }
+    }
+
     /// <summary>The seeds that answer and are members of the group.</summary>
     public IReadOnlyList<SeedContact> Members => [.. Contacts.Where(contact => contact.Hello.Group is not null)];
 
@@ -84,6 +93,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
             if (keepsGroup) _group ??= hello.Group;
             // A listed seed that has not been tried yet would get a second connection.
             if (!Listed.All(link => link.Tried.IsCompleted)) return;
+            if (hello.HoldsTable) ForgetGone(hello);
             foreach (string node in hello.Addresses.Keys.Except(Contacts.Select(contact => contact.Node)))
             {
                 HostAddress address = HostAddress.Parse(hello.Addresses[node])!;
@@ -114,6 +124,19 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         Task ended;
         lock (_lock) ended = Task.WhenAll(_runs);
         await ended;
+    }
+
+    /// <summary>Ends the learned links to seeds that neither this process nor a working seed reaches. If such a seed
+    /// comes back, the others tell of it again.</summary>
+    private void ForgetGone(SeedHello working)
+    {
+        foreach ((string node, SeedLink link) in _learned)
+        {
+            if (!link.Tried.IsCompleted || link.Contact?.Node == node || working.Addresses.ContainsKey(node)) continue;
+            link.End();
+            _learned.Remove(node);
+        }
+        _runs.RemoveAll(run => run.IsCompletedSuccessfully);
     }
 
     private void Run(SeedLink link) => _runs.Add(Task.Run(() => link.RunAsync(_introduce!, Hear, _stopping.Token)));

@@ -10,7 +10,9 @@ namespace Orleans.Raft.Seeds;
 /// update is a transaction that requires and rewrites it. A silo has its row under <c>silos/ADDRESS/row</c>. Its
 /// heartbeat is under <c>silos/ADDRESS/alive</c>, so that it never conflicts with a vote.
 /// </remarks>
-internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluster) : IMembershipTable
+/// <param name="firstVersion">The version of a new table. A table with a lower one is raised to it.</param>
+internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluster, int firstVersion = 0)
+    : IMembershipTable
 {
     private const int RowsPerRemoval = 100;
 
@@ -18,8 +20,15 @@ internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluste
 
     private string VersionKey => $"{_prefix}version";
 
-    public Task InitializeMembershipTable(bool tryInitTableVersion) =>
-        tryInitTableVersion ? store.PutAsync(VersionKey, "0", ifVersion: 0) : Task.CompletedTask;
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    {
+        while (tryInitTableVersion)
+        {
+            VersionedValue? table = await store.ReadAsync(VersionKey);
+            if (table is { } found && Parse(found.Text) >= firstVersion) return;
+            await store.PutAsync(VersionKey, Format(firstVersion), ifVersion: table?.Version ?? 0);
+        }
+    }
 
     public Task DeleteMembershipTableEntries(string clusterId) =>
         new SeedMembershipTable(store, clusterId).RemoveAsync(_ => true);

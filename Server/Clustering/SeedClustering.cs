@@ -18,10 +18,11 @@ internal static class SeedClustering
             new SeedList(provider.GetOptions<OrleansRaftSiloOptions>(), Dns.GetHostName(), HostAddress.Resolve));
         services.Complete<EndpointOptions>((endpoints, provider) =>
             provider.GetRequiredService<SeedList>().Complete(endpoints));
-        services.AddSingleton(CreateGroup);
+        services.AddSingleton<SeedEpoch>().AddSingleton(CreateGroup);
         services.AddSingleton(provider => new LeavingMembershipTable(
             new SeedMembershipTable(provider.GetRequiredService<SeedGroup>().Store,
-                provider.GetOptions<ClusterOptions>().ClusterId),
+                provider.GetOptions<ClusterOptions>().ClusterId,
+                provider.GetRequiredService<SeedEpoch>().FirstTableVersion),
             provider.GetRequiredService<ILogger<SeedLifecycle>>()));
         services.AddMembership(provider => provider.GetRequiredService<LeavingMembershipTable>(),
             SeedEntrance.SilenceLimit);
@@ -49,7 +50,7 @@ internal static class SeedClustering
     {
         (HostAddress[] seeds, SeedSettings? own) = services.GetRequiredService<SeedList>().Place(
             services.GetOptions<EndpointOptions>(), services.GetOptions<SiloOptions>().SiloName,
-            services.GetRequiredService<SiloFolder>().SeedDirectory);
+            services.GetRequiredService<SeedEpoch>().Directory);
         return new SeedGroup(services.GetOptions<ClusterOptions>().ClusterId, seeds, own,
             services.GetRequiredService<ILogger<SeedGroup>>(), services.GetRequiredService<SiloSecurity>().Tls);
     }

@@ -15,6 +15,8 @@ public sealed class OrleansRaftSiloOptions
     internal const string SeedsRule =
         "different hosts separated by commas, each with or without a port, such as host-a,host-b:11110";
 
+    internal const int MaxSeedEpoch = 100;
+
     private const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
     /// <summary>The hosts whose silos keep the membership table, separated by commas: <c>host-a,host-b,host-c</c>. A
@@ -42,6 +44,14 @@ public sealed class OrleansRaftSiloOptions
     /// <summary>The port of this silo as a seed, or 0 if it is not a seed. Needed only where several silos share an
     /// address. Default: the port that the list of seeds gives for this machine.</summary>
     public int? SeedPort { get; set; }
+
+    /// <summary>After most seeds are lost for good, a higher number than before makes the remaining seeds begin a new
+    /// membership table; 0 to 100. Default: the highest that this seed has had, at first 0.</summary>
+    public int? SeedEpoch { get; set; }
+
+    /// <summary>Whether a silo that has a store starts without waiting for it to serve. An operator can then reach its
+    /// gateway to recover groups that have lost their majority. Default: false.</summary>
+    public bool Recovering { get; set; }
 
     /// <summary>Where the silo stands, such as its rack. The replicas of a key are spread over zones. Default:
     /// none.</summary>
@@ -72,6 +82,7 @@ public sealed class OrleansRaftSiloOptions
         CheckRange(nameof(SiloPort), SiloPort, 1, IPEndPoint.MaxPort);
         CheckRange(nameof(GatewayPort), GatewayPort, 0, IPEndPoint.MaxPort);
         CheckRange(nameof(SeedPort), SeedPort, Seeds is null ? 1 : 0, IPEndPoint.MaxPort);
+        CheckRange(nameof(SeedEpoch), SeedEpoch, 0, MaxSeedEpoch);
         CheckRange(nameof(Replicas), Replicas, 1, FormationPlan.MaxReplicationFactor);
         Check(nameof(Nodes), Nodes, NodeNames is not { } names || (names.All(IsName) && AreDistinct(names)),
             $"different names separated by commas, each of {NameRule}");

@@ -20,6 +20,8 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.SiloPort = Number(nameof(options.SiloPort));
         options.GatewayPort = Number(nameof(options.GatewayPort));
         options.SeedPort = Number(nameof(options.SeedPort));
+        options.SeedEpoch = Number(nameof(options.SeedEpoch));
+        options.Recovering = Flag(nameof(options.Recovering));
         options.Zone = Text(nameof(options.Zone));
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
@@ -33,6 +35,14 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         {
             keys.Add(key);
             return section.GetSection(key).ReadList();
+        }
+
+        bool Flag(string key)
+        {
+            if (Text(key) is not { } text) return false;
+            if (!bool.TryParse(text, out bool flag))
+                options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(key, text, "true or false"));
+            return flag;
         }
 
         int? Number(string key)

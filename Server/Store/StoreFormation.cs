@@ -12,8 +12,11 @@ namespace Orleans.Raft.Server;
 /// </summary>
 /// <param name="seeds">Null with another kind of clustering.</param>
 internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, SiloFolder folder,
-    ILocalSiloDetails silo, IClusterMembershipService membership, SeedGroup? seeds = null)
+    ILocalSiloDetails silo, IClusterMembershipService membership, SeedGroup? seeds = null, SeedEpoch? epoch = null)
 {
+    /// <summary>Whether the start goes on without the store, so that an operator can reach the gateway.</summary>
+    public bool IsRecovering => folder.HasStore && options.Value.Recovering;
+
     /// <summary>Must be called after the silo has written its row and has reached all active silos. Of two silos that
     /// start together, at least one then sees the other.</summary>
     public async Task PlanAsync(OrleansRaftOptions store)
@@ -29,7 +32,7 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
             .Concat((seeds?.Links.Members ?? []).Select(seed => SeedNames.SiloOf(seed.Node)))
             .Where(name => !string.IsNullOrEmpty(name) && name != silo.Name).Distinct()];
         IReadOnlyList<string> founders = named ?? seeds?.Founders ?? (others.Length == 0 ? [silo.Name] : []);
-        store.Joins = folder.HasStore || !founders.Contains(silo.Name);
+        store.Joins = folder.HasStore || epoch?.Number > 0 || !founders.Contains(silo.Name);
         if (store.Joins && others.Length == 0 && !(Directory.Exists(folder.StoreDirectory)
             && Directory.EnumerateFiles(folder.StoreDirectory).Any()))
             throw new FormationException($"{folder.StoreDirectory} holds no store, and no other silo is known that has "

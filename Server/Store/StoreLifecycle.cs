@@ -51,7 +51,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         }
         await nodes.StartWatchesAsync(cancellationToken);
         // The start of a silo with AddOrleansRaft does not wait for other silos.
-        if (Formation is not { } formation) return;
+        if (Formation is not { IsRecovering: false } formation) return;
         await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
         await formation.RememberFormedAsync();
         await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);

@@ -21,6 +21,7 @@ internal static class StoreServices
         services.Complete<OrleansRaftOptions>(Complete);
         services.AddSingleton<StoreFormation>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
+        services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
             .Add(Check("ready", nodes => nodes.WhyNotReady));
     }

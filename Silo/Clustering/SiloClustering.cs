@@ -22,6 +22,7 @@ internal static class SiloClustering
         {
             options.Seeds = settings.Clustering.Seeds;
             options.SeedPort = settings.Clustering.SeedPort;
+            options.SeedEpoch = settings.Clustering.SeedEpoch;
             // The directory with the silo's name belongs to the store alone.
             options.DataDirectory = Path.Combine(settings.Storage.Data, $"{settings.Name}.clustering");
         });

@@ -25,12 +25,14 @@ internal sealed record ClusteringSettings
 
     public int? SeedPort { get; init; }
 
+    public int? SeedEpoch { get; init; }
+
     public static ClusteringSettings Read(SettingsReader reader, StorageSettings storage)
     {
         string kind = reader.Text("Clustering", reader.Has("Seeds") ? BySeeds : Development);
         reader.Check("Clustering", kind is BySeeds or Development or PostgreSql,
             $"{BySeeds}, {Development} or {PostgreSql}");
-        foreach (string key in (string[])["Seeds", "SeedPort"])
+        foreach (string key in (string[])["Seeds", "SeedPort", "SeedEpoch"])
             reader.Check(key, !reader.Has(key) || kind == BySeeds, $"left out without --clustering {BySeeds}");
         reader.Check("Slots", storage.Slots is null || kind == PostgreSql,
             $"left out without --clustering {PostgreSql}");
@@ -41,6 +43,7 @@ internal sealed record ClusteringSettings
             Membership = reader.Text("Membership", Path.Combine(storage.Data, "membership.json")),
             Seeds = kind == BySeeds ? reader.Text("Seeds", "") : null,
             SeedPort = reader.Number("SeedPort", null, 0, IPEndPoint.MaxPort),
+            SeedEpoch = reader.Number("SeedEpoch", null, 0, OrleansRaftSiloOptions.MaxSeedEpoch),
         };
         reader.Check("Seeds", settings.Seeds is null || OrleansRaftSiloOptions.AreSeeds(settings.Seeds),
             OrleansRaftSiloOptions.SeedsRule);

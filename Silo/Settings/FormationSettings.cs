@@ -13,6 +13,8 @@ internal sealed record FormationSettings
 
     public bool Joins { get; init; }
 
+    public bool KeepsFormats { get; init; }
+
     public int? Groups { get; init; }
 
     public IReadOnlyList<byte[]>? SplitKeys { get; init; }
@@ -30,7 +32,9 @@ internal sealed record FormationSettings
         {
             Nodes = [.. nodes.Select(node => new NodeName(node))],
             FormsWithAllSlots = slots is not null && !reader.Has("Nodes"),
-            Joins = reader.Flag("Join"),
+            Joins = reader.Flag("Join")
+                || (reader.Flag("AutoJoin") && slots is null && !nodes.Contains(reader.Text("Name", ""))),
+            KeepsFormats = reader.Flag("KeepFormats"),
             Groups = reader.Number("Groups", null, 1, StoreNodeOptions.MaxGroups),
             SplitKeys = reader.Keys("SplitAt"),
         };

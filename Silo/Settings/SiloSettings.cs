@@ -17,6 +17,8 @@ internal sealed record SiloSettings
             + "silo (default silo-1,silo-2,silo-3)."),
         ("Join", "--join", "This silo joins the cluster that the silos of --nodes have formed. Its own name is none "
             + "of --nodes."),
+        ("AutoJoin", "--auto-join", "Implies --join if this silo's name is none of --nodes, so that all silos can have "
+            + "the same options."),
         ("Zone", "--zone", "Where this silo stands, such as its rack. The replicas of a group are spread over zones "
             + "(default: none)."),
         ("Data", "--data", "The directory in which each silo has a directory of its name (default ./data)."),
@@ -40,6 +42,8 @@ internal sealed record SiloSettings
             + "that is 11110. Implies --clustering seeds."),
         ("SeedPort", "--seed-port", "Where several silos share an address: this silo's port in --seeds, or 0 if it is "
             + "not a seed."),
+        ("SeedEpoch", "--seed-epoch", "After most seeds are lost for good: a higher number than before, from 1 on, makes "
+            + "the silos of --seeds begin a new list of silos."),
         ("Membership", "--membership", "With --clustering development: the file that all silos of this machine share "
             + "(default DATA/membership.json)."),
         ("Database", "--database", "With --clustering postgresql: a connection string for Npgsql. Other users of "
@@ -50,6 +54,8 @@ internal sealed record SiloSettings
             + "(default: none, replicas are in --data)."),
         ("StopWithin", "--stop-within", "How many seconds a silo that is stopped has to hand over its leadership "
             + "(default 5)."),
+        ("KeepFormats", "--keep-formats", "After an upgrade, the cluster keeps the formats of the previous version, so "
+            + "that it can go back."),
         ("LogSegment", "--log-segment", "The size of one file of the silo's log, in MiB (default 32)."),
         ("SnapshotAfter", "--snapshot-after", "How much a group's log grows until the next snapshot, in MiB "
             + "(default 32)."),

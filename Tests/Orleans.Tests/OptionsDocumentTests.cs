@@ -13,7 +13,7 @@ public sealed partial class OptionsDocumentTests
     /// <summary>The default in the table of an option that has none.</summary>
     private const string None = "none";
 
-    private static readonly string[] s_units = ["text", "flag", "port", "MiB", "s", "groups", "replicas"];
+    private static readonly string[] s_units = ["text", "flag", "port", "MiB", "s", "groups", "replicas", "number"];
 
     private static string Folder => Path.Combine(ProgramFiles.Repository!, "deploy", "config");
 
@@ -40,8 +40,8 @@ public sealed partial class OptionsDocumentTests
             else Assert.Equal((row.Key, without), (row.Key, Print((row.Key, row.Default == "off" ? "false" : row.Default))));
             string? another = row.Default == "off" ? "true"
                 : int.TryParse(row.Default, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
-            // These two are refused without further options.
-            if (another is not null && row.Key is not ("Join" or "TlsOptionalClientCert"))
+            // These need further options.
+            if (another is not null && row.Key is not ("Join" or "AutoJoin" or "TlsOptionalClientCert"))
                 Assert.NotEqual(without, Print((row.Key, another)));
         }
     }

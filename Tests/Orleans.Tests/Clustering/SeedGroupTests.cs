@@ -56,6 +56,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
 
         await seeds[2].DisposeAsync();
         Assert.Equal("kept", await store.GetTextAsync("key"));
+        await RaftTestCluster.WaitAsync("only d and the new b are dialled", () => links.LearnedCount == 2);
 
         async Task ReplaceAsync(SeedGroup seed, string name)
         {

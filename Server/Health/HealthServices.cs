@@ -1,0 +1,22 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Registers <see cref="OrleansRaftHealth"/>.</summary>
+internal static class HealthServices
+{
+    public static void AddSiloHealth(this IServiceCollection services) => services
+        .AddSingleton(provider =>
+            new OrleansRaftHealth(provider.GetService<SeedGroup>(), provider.GetService<SeedList>()))
+        .AddSingleton<StoreProgress>()
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreFollower>();
+
+    /// <summary>Hands over the store once Orleans has created it. A probe must not create it: that would fix the silo's
+    /// address before the silo has read the membership table.</summary>
+    private sealed class StoreFollower(OrleansRaftHealth health, StoreProgress store)
+        : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public void Participate(ISiloLifecycle lifecycle) => health.Follow(store);
+    }
+}
