@@ -55,15 +55,6 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
             Assert.Equal(Filling(i), (await Store.GetAsync(new[] { (byte)'#', (byte)i }))?.ToArray());
     }
 
-    /// <summary>Waits until any one silo can stop: each hosts one slot, and all replicas are live.</summary>
-    public Task WaitForEvenSlotsAsync() => PostgresServer.WaitUntilAsync("the slots are spread evenly", async () =>
-    {
-        ClusterStatus status = await Administration.GetStatusAsync();
-        return status.Nodes.Where(node => node.IsUp).DistinctBy(node => node.Silo).Count() == SiloCluster.Count
-            && status.Groups.All(group => group.Leader is not null && SiloCluster.Count == status.Replicas
-                .Count(replica => replica.Group == group.Group && replica.Role is "leader" or "follower"));
-    });
-
     public async Task<string?> FindHostOfOnlySlotAsync() => (await Administration.GetStatusAsync()).Nodes.Single().Silo;
 
     public async Task RequireNewCommandsRefusedAsync()

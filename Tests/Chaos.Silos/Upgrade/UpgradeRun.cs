@@ -6,93 +6,105 @@ using Xunit;
 
 namespace Orleans.Raft.Upgrade;
 
-/// <summary>Takes one cluster from version 0.1.0 to this build, as <c>docs/operating.md</c> describes it.</summary>
+/// <summary>Takes one cluster from version 0.1.0 to this build, as <c>docs/deploying.md</c> describes it.</summary>
 /// <param name="database">The silos' options that name their databases.</param>
 internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, string directory, string[] database)
     : IDisposable
 {
+    private static readonly int[] s_all = [0, 1, 2];
+
     private readonly string _current = ProgramFiles.Find("Silo");
     private readonly string _firstFolder = Path.Combine(directory, "data", SiloCluster.NameOf(0));
     private readonly string _firstLog = Path.Combine(directory, $"{SiloCluster.NameOf(0)}.log");
     private readonly string _olderCopy = Path.Combine(directory, "older-copy.tar");
-    private readonly SiloCluster _silos =
+    private readonly UpgradeSilos _silos =
         new(directory, [.. database, "--stop-within", "100", "--log-segment", "1", "--snapshot-after", "1"]);
 
     public async Task RunAsync()
     {
         await InitDatabaseAsync(released.Silo);
-        for (int silo = 0; silo < SiloCluster.Count; silo++) _silos.UseProgram(silo, released.Silo);
-        _silos.StartMissing();
-        await _silos.ReadyAsync();
-        using UpgradeClients clients = await UpgradeClients.StartAsync(released, _silos.Gateways);
+        foreach (int silo in s_all) _silos.Cluster.UseProgram(silo, released.Silo);
+        _silos.Cluster.StartMissing();
+        await _silos.Cluster.ReadyAsync();
+        using UpgradeClients clients = await UpgradeClients.StartAsync(released, _silos.Cluster.Gateways);
         if (kind == UpgradeCase.SpareSilo) await UpgradeSpareSiloLastAsync(clients);
         else await clients.LoadWhileAsync(() => GoForwardBackAndForwardAsync(clients));
         if (kind == UpgradeCase.Disks) await RequireWrongStartsRefusedAsync();
     }
 
-    public void Dispose() => _silos.Dispose();
+    public void Dispose() => _silos.Cluster.Dispose();
 
     private async Task GoForwardBackAndForwardAsync(UpgradeClients clients)
     {
         await InitDatabaseAsync(_current);
-        foreach (string program in new[] { _current, released.Silo, _current })
-        {
-            await RestartAsync(clients, 0, program);
-            await RestartAsync(clients, 1, program);
-            await clients.FillAsync();
-            await clients.RequireNewCommandsRefusedAsync();
-            Console.WriteLine("  new commands are refused");
-        }
-        await RestartAsync(clients, 2, _current);
+        _silos.KeepFormats(true);
+        await UpgradeAsync(_current, s_all);
+        await clients.FillAsync();
+        await clients.RequireNewCommandsRefusedAsync();
+        await UpgradeAsync(released.Silo, s_all, "--back");
+        await clients.FillAsync();
+
+        _silos.KeepFormats(false);
+        await UpgradeAsync(_current, [0, 1]);
+        await clients.FillAsync();
+        await clients.RequireNewCommandsRefusedAsync();
+        await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
-        Console.WriteLine("  new commands work");
+        Console.WriteLine("  new commands work, so the script must refuse to go back");
+        Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back"],
+            _ => throw new InvalidOperationException("The script restarted a silo.")));
     }
 
     private async Task UpgradeSpareSiloLastAsync(UpgradeClients clients)
     {
         // A free slot goes to the silo whose name sorts first. So the last silo has none after its restart.
-        await RestartAsync(clients, 2, released.Silo);
-        await RestartAsync(clients, 0, _current);
-        await RestartAsync(clients, 1, _current);
+        await UpgradeAsync(released.Silo, [2], "--allow-pause");
+        await UpgradeAsync(_current, [0, 1], "--allow-pause");
         await clients.FillAsync();
         Assert.NotEqual(SiloCluster.NameOf(2), await clients.FindHostOfOnlySlotAsync());
         await clients.RequireNewCommandsRefusedAsync();
-        await RestartAsync(clients, 2, _current);
+        await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
     }
 
-    private async Task RestartAsync(UpgradeClients clients, int silo, string program)
+    private async Task UpgradeAsync(string program, int[] silos, params string[] options)
     {
-        if (kind == UpgradeCase.Slots) await clients.WaitForEvenSlotsAsync();
-        Assert.Equal(0, await _silos.TerminateAsync(silo));
-        if (kind == UpgradeCase.Disks && silo == 0)
+        Console.WriteLine($"  deploy/upgrade to {(program == _current ? "this build" : "0.1.0")}");
+        Assert.Equal(0, await _silos.RunScriptAsync(silos, options, async silo =>
         {
-            await using FileStream copy = File.Create(_olderCopy);
-            await TarFile.CreateFromDirectoryAsync(_firstFolder, copy, includeBaseDirectory: false);
-        }
-        await StartAsync(silo, program);
-        Console.WriteLine($"  {SiloCluster.NameOf(silo)} runs {(program == _current ? "this build" : "0.1.0")}");
+            Assert.Equal(0, await _silos.Cluster.TerminateAsync(silo));
+            if (kind == UpgradeCase.Disks && silo == 0)
+            {
+                await using FileStream copy = File.Create(_olderCopy);
+                await TarFile.CreateFromDirectoryAsync(_firstFolder, copy, includeBaseDirectory: false);
+            }
+            Start(silo, program);
+        }));
+    }
+
+    private void Start(int silo, string program)
+    {
+        _silos.Cluster.UseProgram(silo, program);
+        _silos.Cluster.StartMissing();
     }
 
     private Task StartAsync(int silo, string program)
     {
-        _silos.UseProgram(silo, program);
-        _silos.StartMissing();
-        return _silos.ReadyAsync();
+        Start(silo, program);
+        return _silos.Cluster.ReadyAsync();
     }
 
     private async Task RequireWrongStartsRefusedAsync()
     {
-        Assert.Equal(0, await _silos.TerminateAsync(0));
-        _silos.UseProgram(0, released.Silo);
-        _silos.StartMissing();
+        Assert.Equal(0, await _silos.Cluster.TerminateAsync(0));
+        Start(0, released.Silo);
         await PostgresServer.WaitUntilAsync("0.1.0 refuses the upgraded replicas", async () =>
             (await File.ReadAllTextAsync(_firstLog)).Contains("The snapshot has version 4", StringComparison.Ordinal));
-        _silos.Kill(0);
+        _silos.Cluster.Kill(0);
         // That attempt has done no harm.
         await StartAsync(0, _current);
-        Assert.Equal(0, await _silos.TerminateAsync(0));
+        Assert.Equal(0, await _silos.Cluster.TerminateAsync(0));
         Directory.Delete(_firstFolder, recursive: true);
         Directory.CreateDirectory(_firstFolder);
         await TarFile.ExtractToDirectoryAsync(_olderCopy, _firstFolder, overwriteFiles: false);
@@ -106,7 +118,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
     {
         await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync(0, program));
         // Waits for the end of its log.
-        _silos.Kill(0);
+        _silos.Cluster.Kill(0);
         string error = File.ReadLines(_firstLog).Last(line => line.StartsWith("ERR", StringComparison.Ordinal));
         Console.WriteLine($"  {what} is refused: {error}");
         return error;

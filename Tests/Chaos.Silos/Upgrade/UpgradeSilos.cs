@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using System.Net;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Upgrade;
+
+/// <summary>Three silo processes that <c>deploy/upgrade</c> restarts. This class stands in for the service
+/// manager.</summary>
+internal sealed class UpgradeSilos
+{
+    private const string Request = "restart ";
+
+    private readonly int[] _healthPorts = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
+
+    /// <summary>For each silo, the command that sets its environment.</summary>
+    private readonly string[][] _environments;
+
+    public UpgradeSilos(string directory, string[] arguments)
+    {
+        _environments = [.. _healthPorts.Select(port => new[] { "env", $"OrleansRaft__HealthPort={port}", "" })];
+        KeepFormats(false);
+        Cluster = new SiloCluster(directory, [.. _environments.Select(environment => new SiloSeat(
+            IPAddress.Loopback, Ports.FreePort(), Ports.FreePort(), environment))], SiloCluster.Count, arguments);
+    }
+
+    public SiloCluster Cluster { get; }
+
+    /// <summary>Applies to each silo from its next start on.</summary>
+    public void KeepFormats(bool keeps)
+    {
+        foreach (string[] environment in _environments) environment[^1] = $"OrleansRaft__KeepFormats={keeps}";
+    }
+
+    /// <param name="restart">Ends a silo and starts it again. Only the script waits until it is ready.</param>
+    /// <returns>The script's exit code.</returns>
+    public async Task<int> RunScriptAsync(int[] silos, string[] options, Func<int, Task> restart)
+    {
+        using Process script = Process.Start(new ProcessStartInfo($"{ProgramFiles.Repository}/deploy/upgrade",
+        [
+            "--kv", $"dotnet '{ProgramFiles.Find("Client")}' --gateways {Cluster.Gateways}",
+            "--restart", $"echo {Request}{{}}; read -r", "--settle", "0", "--timeout", "120", .. options,
+            .. silos.Select(silo => $"{SiloCluster.NameOf(silo)}=http://127.0.0.1:{_healthPorts[silo]}"),
+        ]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        await using StreamWriter answers = script.StandardInput;
+        while (await script.StandardOutput.ReadLineAsync() is { } line)
+        {
+            if (line.StartsWith(Request, StringComparison.Ordinal))
+            {
+                await restart(silos.Single(silo => line == Request + SiloCluster.NameOf(silo)));
+                await answers.WriteLineAsync();
+            }
+            else Console.WriteLine($"    {line}");
+        }
+        await script.WaitForExitAsync();
+        return script.ExitCode;
+    }
+}
