@@ -11,8 +11,8 @@ RUN mkdir /data && chown $APP_UID /data
 USER $APP_UID
 WORKDIR /data
 VOLUME /data
-# For other silos, for clients, for health checks.
-EXPOSE 11111 30000 8080
+# For seeds, for other silos, for clients, for health checks.
+EXPOSE 11110 11111 30000 8080
 ENV OrleansRaft__Data=/data \
     OrleansRaft__ListenAny=true \
     OrleansRaft__HealthPort=8080

@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using k8s;
+using k8s.Models;
+using Orleans.Raft.Processes;
+using Orleans.Raft.Silo;
+using YamlDotNet.Core;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Checks deploy/kubernetes and deploy/systemd. Tests/image runs their commands.</summary>
+public sealed class PlatformFileTests
+{
+    private const string Analyzer = "/usr/bin/systemd-analyze";
+
+    /// <summary>How long a silo with the default of --stop-within may take to end.</summary>
+    private static readonly TimeSpan s_stop = TimeSpan.FromSeconds(5) + SiloRun.StopLimit;
+
+    private static V1StatefulSet Silos => Load<V1StatefulSet>("statefulset.yaml").Single();
+
+    [Fact]
+    public void A_misspelt_field_fails_the_schema() => Assert.ThrowsAny<YamlException>(() =>
+        KubernetesYaml.LoadAllFromString(
+            File.ReadAllText(PathOf("kubernetes/statefulset.yaml")).Replace("httpGet", "httpGot"), strict: true));
+
+    [Fact]
+    public void Services_and_budget_fit_the_schema_and_select_the_silos()
+    {
+        V1PodTemplateSpec pod = Silos.Spec.Template;
+        V1Service[] services = Load<V1Service>("services.yaml");
+        V1PodDisruptionBudgetSpec budget = Load<V1PodDisruptionBudget>("disruption-budget.yaml").Single().Spec;
+        Assert.All([Silos.Spec.Selector.MatchLabels, budget.Selector.MatchLabels,
+            .. services.Select(service => service.Spec.Selector)], labels => Assert.Equal(pod.Metadata.Labels, labels));
+        Assert.Equal("1", budget.MaxUnavailable.Value);
+        Assert.True(services.Single(s => s.Name() == Silos.Spec.ServiceName).Spec.PublishNotReadyAddresses);
+        Assert.All(services.SelectMany(service => service.Spec.Ports), port => Assert.Equal(port.Port,
+            pod.Spec.Containers[0].Ports.Single(open => open.Name == port.TargetPort.Value).ContainerPort));
+    }
+
+    [Fact]
+    public void Pods_keep_their_data_have_time_to_stop_and_do_not_wait_for_each_other()
+    {
+        V1StatefulSetSpec silos = Silos.Spec;
+        V1Container silo = silos.Template.Spec.Containers.Single();
+        RequireKnown(silo.Env.Select(variable => variable.Name).Except(["NAMESPACE", "DOMAIN"]));
+        Assert.Equal(silo.Env.Single(variable => variable.Name == "OrleansRaft__Data").Value,
+            silo.VolumeMounts.Single(mount => mount.Name == silos.VolumeClaimTemplates.Single().Name()).MountPath);
+        Assert.True(silos.Template.Spec.TerminationGracePeriodSeconds > s_stop.TotalSeconds);
+        Assert.Equal(silos.PodManagementPolicy == "Parallel" ? "/health/caught-up" : "/health/next",
+            silo.ReadinessProbe.HttpGet.Path);
+        Assert.Equal($"orleans-raft:{typeof(SiloRun).Assembly.GetName().Version!.ToString(3)}", silo.Image);
+    }
+
+    [Fact]
+    public void The_units_settings_are_options_of_the_silo() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
+        .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0]));
+
+    [SystemdFact]
+    public async Task Systemd_accepts_the_unit_without_a_warning()
+    {
+        using var verify = ProgramProcess.Start(
+            new ProcessStartInfo(Analyzer, ["verify", PathOf("systemd/orleans-raft.service")]));
+        (int code, string output, string errors) = await verify.EndAsync();
+        // It may also warn of other units of this machine.
+        Assert.True(code == 0 && !(output + errors).Contains("orleans-raft.service"), output + errors);
+    }
+
+    /// <summary>A silo would ignore a variable that is not named after an option.</summary>
+    private static void RequireKnown(IEnumerable<string> variables) =>
+        Assert.Empty(variables.Except(SiloSettings.All.Select(option => $"{SiloSettings.Section}__{option.Key}")));
+
+    private static T[] Load<T>(string file) =>
+        [.. KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}")), strict: true).Cast<T>()];
+
+    private static string PathOf(string file) => Path.Combine(ProgramFiles.Repository!, "deploy", file);
+
+    private sealed class SystemdFactAttribute : FactAttribute
+    {
+        public SystemdFactAttribute() => Skip = File.Exists(Analyzer) ? null : $"{Analyzer} is not installed.";
+    }
+}

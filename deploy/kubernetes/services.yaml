@@ -1,0 +1,25 @@
+# Gives each pod its name. Silos must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: orleans-raft-silos
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: orleans-raft
+  ports:
+    - { name: seed, port: 11110, targetPort: seed }
+    - { name: silo, port: 11111, targetPort: silo }
+---
+# For clients. The name resolves to all ready silos, because an Orleans client connects to each of them.
+apiVersion: v1
+kind: Service
+metadata:
+  name: orleans-raft
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: orleans-raft
+  ports:
+    - { name: gateway, port: 30000, targetPort: gateway }

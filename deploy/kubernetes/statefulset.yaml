@@ -1,0 +1,117 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: orleans-raft
+spec:
+  serviceName: orleans-raft-silos
+  replicas: 3
+  # One broken pod must not keep the others from being created. Updates still go one pod at a time.
+  # With OrderedReady, the readiness probe must ask /health/next.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: orleans-raft
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: orleans-raft
+    spec:
+      # A silo ends within --stop-within and 20 s more.
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        runAsGroup: 1654
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # One silo for each machine. Remove this for a trial on fewer than three.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: orleans-raft
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: orleans-raft
+      containers:
+        - name: silo
+          image: orleans-raft:0.2.0
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # A pod has its own full name in /etc/hosts, while DNS may still have its previous address.
+            - { name: DOMAIN, value: "orleans-raft-silos.$(NAMESPACE).svc.cluster.local" }
+            - { name: OrleansRaft__Name, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: OrleansRaft__Address, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            # The first three pods form the cluster, and further ones join it. Keep both lists when you scale.
+            - { name: OrleansRaft__Nodes, value: "orleans-raft-0,orleans-raft-1,orleans-raft-2" }
+            - name: OrleansRaft__Seeds
+              value: orleans-raft-0.$(DOMAIN),orleans-raft-1.$(DOMAIN),orleans-raft-2.$(DOMAIN)
+            - { name: OrleansRaft__AutoJoin, value: "true" }
+            - { name: OrleansRaft__Data, value: /data }
+            - { name: OrleansRaft__HealthPort, value: "8080" }
+            - { name: OrleansRaft__TlsCert, value: /etc/orleans-raft/tls/tls.crt }
+            - { name: OrleansRaft__TlsKey, value: /etc/orleans-raft/tls/tls.key }
+            - { name: OrleansRaft__TlsCa, value: /etc/orleans-raft/tls/ca.crt }
+            - { name: OrleansRaft__TlsSiloNames, value: silo }
+            - { name: OrleansRaft__AdminTokenFile, value: /etc/orleans-raft/tokens/admin }
+          ports:
+            - { name: seed, containerPort: 11110 }
+            - { name: silo, containerPort: 11111 }
+            - { name: gateway, containerPort: 30000 }
+            - { name: health, containerPort: 8080 }
+          # A silo is live while it waits for others or reads its data, however long that takes.
+          startupProbe:
+            httpGet: { path: /health/live, port: health }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: { path: /health/live, port: health }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /health/caught-up, port: health }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          # All data is in memory: see Sizing in docs/operating.md. A limit on the processor would delay heartbeats.
+          resources:
+            requests: { cpu: "1", memory: 2Gi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          # Secrets are mounted without subPath, so that renewed files reach a running silo.
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+            - { name: tls, mountPath: /etc/orleans-raft/tls, readOnly: true }
+            - { name: tokens, mountPath: /etc/orleans-raft/tokens, readOnly: true }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        # 288 is the mode 0440.
+        - { name: tls, secret: { secretName: orleans-raft-tls, defaultMode: 288 } }
+        - { name: tokens, secret: { secretName: orleans-raft-tokens, defaultMode: 288 } }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
