@@ -67,6 +67,8 @@ spec:
             - { name: OrleansRaft__TlsCa, value: /etc/orleans-raft/tls/ca.crt }
             - { name: OrleansRaft__TlsSiloNames, value: silo }
             - { name: OrleansRaft__AdminTokenFile, value: /etc/orleans-raft/tokens/admin }
+            # For the kv tool under `kubectl exec`.
+            - { name: OrleansRaft__TokenFile, value: /etc/orleans-raft/tokens/admin }
           ports:
             - { name: seed, containerPort: 11110 }
             - { name: silo, containerPort: 11111 }

@@ -41,7 +41,8 @@ public sealed class PlatformFileTests
     {
         V1StatefulSetSpec silos = Silos.Spec;
         V1Container silo = silos.Template.Spec.Containers.Single();
-        RequireKnown(silo.Env.Select(variable => variable.Name).Except(["NAMESPACE", "DOMAIN"]));
+        RequireKnown(silo.Env.Select(variable => variable.Name)
+            .Except(["NAMESPACE", "DOMAIN", "OrleansRaft__TokenFile"]));
         Assert.Equal(silo.Env.Single(variable => variable.Name == "OrleansRaft__Data").Value,
             silo.VolumeMounts.Single(mount => mount.Name == silos.VolumeClaimTemplates.Single().Name()).MountPath);
         Assert.True(silos.Template.Spec.TerminationGracePeriodSeconds > s_stop.TotalSeconds);
