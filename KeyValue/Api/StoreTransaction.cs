@@ -12,7 +12,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
 {
     private readonly Lock _lock = new();
     private readonly List<TransactionCondition> _conditions = [];
-    private readonly List<WriteOperation> _writes = [];
+    private readonly List<WriteOperation> _writes = new(capacity: 1);
 
     // The result that ReadAsync gives for each key. Null until the first read.
     private Dictionary<(ColumnFamily Family, ReadOnlyMemory<byte> Key), VersionedValue?>? _known;

@@ -9,6 +9,10 @@ internal sealed class ByteBuffer(int capacity = 256)
 {
     /// <summary><see cref="Clear"/> releases a buffer that is larger than this.</summary>
     private const int KeptBytes = 8 << 20;
+    private const int ScratchBytes = 4096;
+
+    [ThreadStatic]
+    private static ByteBuffer? t_scratch;
 
     private byte[] _bytes = new byte[capacity];
 
@@ -25,6 +29,15 @@ internal sealed class ByteBuffer(int capacity = 256)
     }
 
     public void Truncate(int length) => Length = length;
+
+    /// <summary>An empty buffer, which may be used until this thread asks for the next one.</summary>
+    public static ByteBuffer Scratch(int expectedBytes)
+    {
+        if (expectedBytes > ScratchBytes) return new ByteBuffer(expectedBytes);
+        ByteBuffer buffer = t_scratch ??= new ByteBuffer(ScratchBytes);
+        buffer.Clear();
+        return buffer;
+    }
 
     public byte[] ToArray() => Written.ToArray();
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -10,6 +11,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public readonly bool IsAtEnd => Rest.IsEmpty;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryByte(out byte value)
     {
         value = 0;
@@ -34,6 +36,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>Every number has one form only: a longer one than needed is refused.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryVarint(out ulong value)
     {
         if (!Rest.IsEmpty && Rest[0] < 0x80)
@@ -53,6 +56,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return read;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryBytes(ulong count, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
@@ -63,6 +67,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>A varint length, then the bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryBlock(out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
@@ -71,15 +76,17 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     private bool TryLongVarint(out ulong value)
     {
-        value = 0;
-        for (int i = 0; i < 10 && i < Rest.Length; i++)
+        ReadOnlySpan<byte> rest = Rest;
+        ulong number = value = 0;
+        for (int i = 0; i < 10 && i < rest.Length; i++)
         {
-            byte part = Rest[i];
+            byte part = rest[i];
             if (i == 9 && part > 1) return false;
-            value |= (ulong)(part & 0x7F) << (7 * i);
+            number |= (ulong)(part & 0x7F) << (7 * i);
             if (part >= 0x80) continue;
             if (part == 0 && i > 0) return false;
-            Rest = Rest[(i + 1)..];
+            Rest = rest[(i + 1)..];
+            value = number;
             return true;
         }
         return false;

@@ -88,11 +88,26 @@ public sealed partial class KvClient
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The transaction has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
+        GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
         if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
-        OperationAnswer answer = await SendToOneGroup(encoded, deadline, token);
-        return answer.Status != AnswerStatus.WrongRange
-            ? ResultOf(answer, conditions, writes.Count)
-            : await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, token);
+        if (owner is not null)
+        {
+            OperationAnswer answer = await SendWrite(owner.Value, encoded, deadline, canMove: true, token);
+            if (answer.Status != AnswerStatus.WrongRange) return ResultOf(answer, conditions, writes.Count);
+        }
+        return await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, token);
+    }
+
+    /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
+    private static GroupId? FindSoleOwner(
+        RangeMap ranges, IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes)
+    {
+        GroupId owner = ranges.Find((writes.Count > 0 ? writes[0].Key : conditions[0].Key).Span).Group;
+        for (int i = 0; i < conditions.Count; i++)
+            if (ranges.Find(conditions[i].Key.Span).Group != owner) return null;
+        for (int i = 1; i < writes.Count; i++)
+            if (ranges.Find(writes[i].Key.Span).Group != owner) return null;
+        return owner;
     }
 
     /// <summary>Sends a write whose caller looks at the answer.</summary>

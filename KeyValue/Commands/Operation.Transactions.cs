@@ -21,7 +21,8 @@ public static partial class Operation
         ArgumentNullException.ThrowIfNull(writes);
         if (conditions.Count + writes.Count == 0)
             throw new ArgumentException("A transaction needs at least one condition or write.", nameof(writes));
-        ByteBuffer buffer = Start(OperationKind.Transaction, EstimateBytes(conditions, writes));
+        var buffer = ByteBuffer.Scratch(EstimateBytes(conditions, writes));
+        buffer.Byte((byte)OperationKind.Transaction);
         WriteContent(buffer, conditions, writes);
         return buffer.ToArray();
     }

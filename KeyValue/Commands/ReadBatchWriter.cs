@@ -6,6 +6,9 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadBatchWriter
 {
+    [ThreadStatic]
+    private static ReadBatchWriter? t_single;
+
     internal const byte Get = 1;
     internal const byte Scan = 2;
     internal const byte Row = 3;
@@ -80,5 +83,14 @@ public sealed class ReadBatchWriter
     {
         BatchHeader.SetCount(_buffer, Count);
         return _buffer.ToArray();
+    }
+
+    /// <summary>A batch of one get, made without garbage.</summary>
+    internal static byte[] OneGet(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        ReadBatchWriter writer = t_single ??= new ReadBatchWriter();
+        writer.Reset();
+        writer.AddGet(family, key);
+        return writer.ToArray();
     }
 }

@@ -5,7 +5,7 @@ internal sealed class TransactionContent
 {
     public List<TransactionCondition> Conditions { get; } = [];
 
-    public List<WriteOperation> Writes { get; } = [];
+    public List<WriteOperation> Writes { get; } = new(capacity: 1);
 
     public bool IsEmpty => Conditions.Count + Writes.Count == 0;
 

@@ -111,7 +111,7 @@ internal ref struct TransactionStep
         OperationKind kind, TransactionId id, ReadOnlySpan<byte> key, TransactionContent? part = null)
     {
         int contentBytes = part is null ? 0 : Operation.EstimateBytes(part.Conditions, part.Writes);
-        var buffer = new ByteBuffer(OverheadBytes + key.Length + contentBytes);
+        var buffer = ByteBuffer.Scratch(OverheadBytes + key.Length + contentBytes);
         buffer.Byte((byte)kind);
         buffer.Varint(id.Client);
         buffer.Varint(id.Number);

@@ -41,7 +41,8 @@ internal sealed class ChangeKeeper
     public ChangeKeeper(Replica replica)
     {
         _replica = replica;
-        Restart(null);
+        // A replica that applies its log from the start will see every mark. Another one may have missed the last.
+        if (replica.State.LastApplied.Index > LogIndex.Zero) Restart(null);
     }
 
     /// <summary>Collects the changes of the next entry; null while none are kept.</summary>
