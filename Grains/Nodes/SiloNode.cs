@@ -18,6 +18,7 @@ public sealed class SiloNode : IAsyncDisposable
 
     private readonly SiloNetwork _network;
     private readonly SiloVersions _versions;
+    private readonly NodeLoop _loop;
     private readonly ILogger _logger;
     private readonly string _zone;
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,7 +31,7 @@ public sealed class SiloNode : IAsyncDisposable
     private Task _ticking = Task.CompletedTask;
 
     internal SiloNode(NodeName name, string zone, OrleansRaftOptions options, IGrainFactory grains, SiloNetwork network,
-        SiloVersions versions, ILogger logger)
+        SiloVersions versions, NodeLoop loop, ILogger logger)
     {
         Name = name;
         Options = options;
@@ -39,6 +40,7 @@ public sealed class SiloNode : IAsyncDisposable
         _handOver = new HandOver(name, logger, _stopping.Token);
         _network = network;
         _versions = versions;
+        _loop = loop;
         _logger = logger;
     }
 
@@ -136,7 +138,7 @@ public sealed class SiloNode : IAsyncDisposable
             Controller = Options.Controller,
             LogSegmentBytes = Options.LogSegmentBytes,
             Time = StoreClock.Instance,
-            Scheduler = TaskScheduler.Default,
+            Scheduler = _loop,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Logger = _logger,
             ReplicaWanted = ActivateWanted,

@@ -36,6 +36,10 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     public string SiloName { get; }
 
+    /// <summary>Runs the replicas, journals and links of all these nodes.</summary>
+    internal NodeLoop Loop { get; } =
+        new(TaskScheduler.Default, TimeProvider.System, Math.Max(2, Environment.ProcessorCount));
+
     /// <summary>The nodes that this silo hosts now, sorted by name.</summary>
     public IReadOnlyList<SiloNode> Hosted => [.. _nodes.Values.OrderBy(node => node.Name)];
 
@@ -158,7 +162,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     }
 
     private SiloNode Make(NodeName name) =>
-        new(name, Options.ZoneOf(name), Options, _grains, Network, _versions, _logger);
+        new(name, Options.ZoneOf(name), Options, _grains, Network, _versions, Loop, _logger);
 
     private InvalidOperationException HostedAlready(NodeName name) => new($"{SiloName} hosts {name} already.");
 

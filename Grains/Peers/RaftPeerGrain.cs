@@ -8,7 +8,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// One replica of a group. The replica's turns run on the activation's scheduler. A grain timer drives its elections
+/// One replica of a group. The replica's turns run on the silo's loop. A grain timer drives its elections
 /// and heartbeats, and pauses while the group is silent. The activation completes first and opens the replica
 /// afterwards, because Orleans cancels an activation after 30 s and a large replica may take longer to open. If there
 /// is a second activation, it opens the replica again; this fences the replica of the first activation, which then
@@ -79,7 +79,9 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     {
         try
         {
-            Replica replica = await node.Peers.OpenAsync(_key.Group, TaskScheduler.Current, SetTicking);
+            var activation = new TaskFactory(TaskScheduler.Current);
+            Replica replica = await node.Peers.OpenAsync(
+                _key.Group, nodes.Loop, isAwake => activation.StartNew(() => SetTicking(isAwake)));
             _replica = replica;
             if (_isDeactivated) replica.Stop("its grain was deactivated while it was being opened");
             await replica.Stopped;
@@ -96,8 +98,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
         DeactivateOnIdle();
     }
 
-    /// <summary>Runs or pauses the timer. The replica calls this in its turns, which run on this activation's
-    /// scheduler.</summary>
+    /// <summary>Runs or pauses the timer. Call it on this activation's scheduler.</summary>
     private void SetTicking(bool isAwake)
     {
         if (_isDeactivated) return;

@@ -15,11 +15,17 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 {
     public Task Deliver(byte[] frame, string node)
     {
-        nodes.Find(new NodeName(node))?.Store?.Receive(frame);
-        return Task.CompletedTask;
+        // On the loop, all messages of the frame reach their replicas before the first one's turn.
+        if (nodes.Find(new NodeName(node))?.Store is not { } store) return Task.CompletedTask;
+        return Task.Factory.StartNew(
+            () => store.Receive(frame), CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop);
     }
 
-    public Task Pass(byte[] frame, string node) => Deliver(frame, node);
+    public Task Pass(byte[] frame, string node)
+    {
+        _ = Deliver(frame, node);
+        return Task.CompletedTask;
+    }
 
     public Task NoteLeaving(SiloAddress silo)
     {

@@ -308,7 +308,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message);
     }
 
-    internal void FlushLinks() => _cluster.Links!.Flush();
+    internal void FlushLinks() => _cluster.Links!.FlushSoon(_options.Scheduler);
 
     /// <summary>
     /// This node's controller and agent; null if the controller is off or the cluster has not formed.

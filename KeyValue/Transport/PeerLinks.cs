@@ -16,6 +16,9 @@ internal sealed class PeerLinks(
     // Replaced as a whole.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
 
+    private volatile bool _hasNews;
+    private bool _flushIsScheduled;
+
     /// <summary>Links to exactly the nodes of a directory; those to nodes that stay are kept.</summary>
     public void Update(NodeDirectory nodes) =>
         _peers = new Peers(_peers.ByName, nodes, cluster, self, network, logger);
@@ -28,10 +31,22 @@ internal sealed class PeerLinks(
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
         (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
+        _hasNews = true;
+    }
+
+    /// <summary>Sends the messages after the turns that wait already, so that theirs share the frames.</summary>
+    public void FlushSoon(TaskScheduler scheduler)
+    {
+        if (!_hasNews || Interlocked.Exchange(ref _flushIsScheduled, true)) return;
+        _ = Task.Factory.StartNew(static links => ((PeerLinks)links!).Flush(), this, CancellationToken.None,
+            TaskCreationOptions.DenyChildAttach, scheduler);
     }
 
     public void Flush()
     {
+        // Both are cleared first: a message that comes too late for this flush then schedules the next one.
+        _hasNews = false;
+        Interlocked.Exchange(ref _flushIsScheduled, false);
         foreach (Peer peer in _peers.All)
         {
             peer.Messages.Flush();

@@ -94,13 +94,13 @@ public sealed class TransportTests : IAsyncLifetime
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
             // Frames of liveness and of the controller are sent separately from those of replicas.
-            if (context.MethodName is not ("Deliver" or "Pass") || (context.Request.GetArgument(0) is byte[] frame
-                && (LivenessFrame.IsLivenessFrame(frame) || ControlFrame.IsControlFrame(frame))))
+            if (context.MethodName is not ("Deliver" or "Pass") || context.Request.GetArgument(0) is not byte[] frame
+                || FrameReader.TryOpen(frame, out FrameHeader header, out _) != FrameStatus.Ok)
             {
                 await context.Invoke();
                 return;
             }
-            (string, string) way = (context.SourceId?.ToString() ?? "", context.TargetId.ToString());
+            (string, string) way = (header.From.ToString(), context.TargetId.ToString());
             bool isHeld = Begin(way, waits: context.MethodName == "Deliver");
             try
             {

@@ -101,6 +101,25 @@ public class PeerLinkTests
         Assert.Equal(["heartbeat 1", "part 1", "heartbeat 2", "heartbeat 3"], network.Sent);
     }
 
+    [Fact]
+    public void Messages_of_turns_that_wait_together_share_a_frame()
+    {
+        FormationNode[] nodes = [new(new NodeName("node-1"), Header.From), new(new NodeName("node-2"), Header.To)];
+        var links = new PeerLinks(Header.Cluster, nodes[0], _network, new NodeDirectory(nodes), NullLogger.Instance);
+        _network.CompletesAtOnce = true;
+        for (int frames = 1; frames <= 2; frames++)
+        {
+            for (uint group = 1; group <= 3; group++)
+            {
+                links.Append(nodes[1].Name, new MessageAddress(new GroupId(group), new ReplicaId(1), new ReplicaId(2)),
+                    new Heartbeat(new Term(1), LogIndex.Zero, 1));
+                links.FlushSoon(_scheduler);
+            }
+            _scheduler.RunUntilIdle();
+            Assert.Equal(frames, _network.Frames.Count);
+        }
+    }
+
     private PeerLink Link(int bound) => new(new NodeName("peer"), _network, Header, bound, NullLogger.Instance);
 
     private void Send(PeerLink link, ulong round) => _scheduler.Run(() =>

@@ -1,0 +1,76 @@
+using System.ComponentModel;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Runs the store's short tasks in the order of their arrival, on as few threads as keep up with them. The thread pool
+/// would wake a thread for almost every task, which costs more than most turns of a replica. The order also batches: a
+/// task that sends frames or begins a flush runs after the turns that wait already, and takes along what they produce.
+/// </summary>
+/// <remarks>Tasks may run side by side: while the loop stays busy, it takes one more thread from time to time. So a long
+/// task does not hold up the others, and a heavy load uses all cores.</remarks>
+/// <param name="threads">Supplies the threads.</param>
+/// <param name="maxThreads">How many tasks may run at once.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxThreads) : TaskScheduler
+{
+    /// <summary>After so long without a rest, the loop takes one more thread, and a thread lets other work go
+    /// first.</summary>
+    internal static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(1);
+
+    private readonly long _slice = (long)(Slice.TotalSeconds * time.TimestampFrequency);
+    private readonly Lock _lock = new();
+
+    // Guarded by the lock. Invariant: while a task waits, there is a worker.
+    private readonly Queue<Task> _tasks = new();
+    private int _workers;
+    private long _workersChanged;
+
+    public override int MaximumConcurrencyLevel => maxThreads;
+
+    protected override void QueueTask(Task task)
+    {
+        long now = time.GetTimestamp();
+        lock (_lock)
+        {
+            _tasks.Enqueue(task);
+            if (_workers > 0 && (_workers == maxThreads || now - _workersChanged < _slice)) return;
+            _workers++;
+            _workersChanged = now;
+        }
+        StartWorker(TaskCreationOptions.None);
+    }
+
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+        !taskWasPreviouslyQueued && Current == this && TryExecuteTask(task);
+
+    protected override IEnumerable<Task> GetScheduledTasks()
+    {
+        lock (_lock) return [.. _tasks];
+    }
+
+    private void StartWorker(TaskCreationOptions options) => Task.Factory.StartNew(
+        static loop => ((NodeLoop)loop!).Work(), this, CancellationToken.None, options, threads);
+
+    private void Work()
+    {
+        long began = time.GetTimestamp();
+        for (long now = began; now - began < _slice; now = time.GetTimestamp())
+        {
+            if (TakeOrRest(now) is not { } task) return;
+            TryExecuteTask(task);
+        }
+        StartWorker(TaskCreationOptions.PreferFairness);
+    }
+
+    private Task? TakeOrRest(long now)
+    {
+        lock (_lock)
+        {
+            if (_tasks.TryDequeue(out Task? task)) return task;
+            _workers--;
+            _workersChanged = now;
+            return null;
+        }
+    }
+}
