@@ -8,20 +8,34 @@ namespace Orleans.Raft.Client;
 
 /// <summary>Reaches the store through the cluster's gateways. Each try has a time limit, and the next try may use
 /// another gateway.</summary>
-internal sealed class ClusterConnection(IClusterClient cluster, IOptions<OrleansRaftClientOptions> options,
-    ILogger<ClusterConnection> logger) : IStoreConnection
+internal sealed class ClusterConnection : IStoreConnection
 {
     private const int Routers = 64;
 
     private readonly GatewayKeys _keys = new();
+    private readonly IClusterClient _cluster;
+    private readonly TimeSpan _attemptTimeout;
+    private readonly ILogger _logger;
+    private readonly GatewayCalls _calls;
+    private readonly Bundler _bundler;
     private int _routerKey;
+
+    public ClusterConnection(
+        IClusterClient cluster, IOptions<OrleansRaftClientOptions> options, ILogger<ClusterConnection> logger)
+    {
+        _cluster = cluster;
+        _attemptTimeout = options.Value.AttemptTimeout;
+        _logger = logger;
+        _calls = new GatewayCalls(cluster, _keys, _attemptTimeout, logger);
+        _bundler = new Bundler(_calls.SendAsync, TaskScheduler.Default);
+    }
 
     public bool IsRemote => true;
 
     public async ValueTask<StoreRoutes?> GetRoutesAsync()
     {
         Task<StoreRoutes?> call = AskAsync(NextRouter());
-        await EndAsync(call);
+        await _calls.EndAsync(call);
         return call.IsCompletedSuccessfully ? await call : null;
     }
 
@@ -41,10 +55,10 @@ internal sealed class ClusterConnection(IClusterClient cluster, IOptions<Orleans
                 seen = await call ?? seen;
                 continue;
             }
-            if (call.IsFaulted) ConnectionLog.Failed(logger, call.Exception!.InnerException!.Message);
+            if (call.IsFaulted) ConnectionLog.Failed(_logger, call.Exception!.InnerException!.Message);
             // This gateway may be gone, so another one is asked.
             router = NextRouter();
-            await Task.Delay(options.Value.AttemptTimeout, stop)
+            await Task.Delay(_attemptTimeout, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
@@ -60,25 +74,8 @@ internal sealed class ClusterConnection(IClusterClient cluster, IOptions<Orleans
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         int key = _keys.Choose(group.Value);
-        Task<GroupReplyMessage> call = cluster.GetGrain<IKvGrain>(key)
-            .Execute(group.Value, (byte)request.Kind, Payload.Of(request.Batch));
-        await EndAsync(call);
-        if (!call.IsCompletedSuccessfully)
-        {
-            if (call.Exception?.InnerException is KvGrainException { Code: AccessDeniedException.ErrorCode } denied)
-                throw new AccessDeniedException(denied.Message);
-            _keys.Fail(group.Value, key);
-            return GroupReply.Of(GroupReplyStatus.Unknown);
-        }
-        GroupReplyMessage message = await call;
-        var status = (GroupReplyStatus)message.Status;
-        bool cannotServe = message.LeaderSilo is null
-            && status is GroupReplyStatus.NotLeader or GroupReplyStatus.Unknown or GroupReplyStatus.Unavailable;
-        _keys.Learn(group.Value, key, message.ServedBy, message.LeaderSilo, cannotServe);
-        return new GroupReply(status, message.Answers, message.LeaderHint is { } leader
-            ? new NodeName(leader)
-            : null,
-            message.Reason);
+        bool isBundled = request.HasCompany && _keys.MayBundle(group.Value, key);
+        return await (isBundled ? _bundler.SendAsync(new(key, group, request)) : _calls.SendAsync(key, group, request));
     }
 
     /// <summary>A client that is not connected yet throws at once. Here that becomes a failed task.</summary>
@@ -86,7 +83,7 @@ internal sealed class ClusterConnection(IClusterClient cluster, IOptions<Orleans
 
     /// <summary>Returns another grain each time, which may be reached by another gateway.</summary>
     private IRouterGrain NextRouter() =>
-        cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _routerKey) & (Routers - 1));
+        _cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _routerKey) & (Routers - 1));
 
     private static StoreRoutes? Decode(RoutesMessage message) => message.Limits is { } limits
         ? new StoreRoutes(new RangeMap([.. message.Groups.Select(group => GroupDescriptor.Decode(group))])
@@ -94,14 +91,6 @@ internal sealed class ClusterConnection(IClusterClient cluster, IOptions<Orleans
             Level = message.Level,
         }, StoreLimits.Decode(limits))
         : null;
-
-    /// <summary>Waits until a call ends or its time is up. The call itself tells how it ended.</summary>
-    private async Task EndAsync(Task call)
-    {
-        await call.WaitAsync(options.Value.AttemptTimeout)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        if (call.IsFaulted) ConnectionLog.Failed(logger, call.Exception!.InnerException!.Message);
-    }
 }
 
 internal static partial class ConnectionLog

@@ -9,10 +9,13 @@ internal sealed class GatewayKeys
 {
     /// <summary>How many keys there are: far more than gateways, so that unused keys can lead to gateways that came
     /// back.</summary>
-    private const int Keys = 256;
+    public const int Keys = 256;
 
     /// <summary>While no known key leads to a group's leader, one call in so many tries a new key.</summary>
     private const int ExplorePeriod = 16;
+
+    /// <summary>The most batches that a group sends alone after it was late in a bundle.</summary>
+    private const int MostAlone = 63;
 
     private readonly Lock _lock = new();
     private readonly string?[] _leadsTo = new string?[Keys];
@@ -24,6 +27,11 @@ internal sealed class GatewayKeys
 
     /// <summary>For each group, the silos that could not serve it since it was served last.</summary>
     private readonly Dictionary<uint, HashSet<string>> _unable = [];
+    private readonly bool[] _takesBundles = new bool[Keys];
+
+    /// <summary>For groups that were late in their last bundle: how many batches they send alone, and how many of those
+    /// are left.</summary>
+    private readonly Dictionary<uint, (int Alone, int Left)> _late = [];
     private int _used = 1;
     private int _next;
     private int _calls;
@@ -40,15 +48,40 @@ internal sealed class GatewayKeys
         }
     }
 
+    /// <summary>Whether a group's next batch may travel in a bundle. The key must lead to its leader's silo.</summary>
+    public bool MayBundle(uint group, int key)
+    {
+        lock (_lock)
+        {
+            if (_late.GetValueOrDefault(group) is not { Left: > 0 } late)
+                return _takesBundles[key] && _leaders.TryGetValue(group, out string? leader) && _leadsTo[key] == leader;
+            _late[group] = (late.Alone, late.Left - 1);
+            return false;
+        }
+    }
+
+    /// <summary>A group that is late again and again travels alone for longer each time, so that it seldom holds up the
+    /// others.</summary>
+    public void NoteBundled(uint group, bool wasLate)
+    {
+        lock (_lock)
+        {
+            int alone = _late.Remove(group, out (int Alone, int) before) ? Math.Min(2 * before.Alone + 1, MostAlone) : 0;
+            if (wasLate) _late[group] = (alone, alone);
+        }
+    }
+
     /// <summary>Records an answer: to which silo the key leads, and which silo leads the group.</summary>
     /// <param name="cannotServe">Whether the silo could not serve the group and knows no silo that can. It may be cut
     /// off from the others, which are asked first then.</param>
-    public void Learn(uint group, int key, string servedBy, string? leader, bool cannotServe = false)
+    public void Learn(
+        uint group, int key, string servedBy, string? leader, bool cannotServe = false, bool takesBundles = false)
     {
         lock (_lock)
         {
             _leadsTo[key] = servedBy;
             _isSilent[key] = false;
+            _takesBundles[key] = takesBundles;
             if (leader is not null) _leaders[group] = leader;
             else _leaders.Remove(group);
             if (!cannotServe) _unable.Remove(group);

@@ -16,7 +16,12 @@ namespace Orleans.Raft.Grains.Interfaces;
 public sealed record GroupReplyMessage(
     [property: Id(0)] byte Status, [property: Id(1)] byte[] Answers, [property: Id(2)] string? LeaderHint,
     [property: Id(3)] string ServedBy, [property: Id(4)] string? Reason = null,
-    [property: Id(5)] string? LeaderSilo = null);
+    [property: Id(5)] string? LeaderSilo = null)
+{
+    /// <summary>Whether the silo that took the call has <see cref="IBundleGrain"/>.</summary>
+    [Id(6)]
+    public bool TakesBundles { get; init; }
+}
 
 /// <summary>Which group owns which keys, in the store's own formats.</summary>
 /// <param name="Groups">The descriptors of all groups. Together they cover all keys.</param>

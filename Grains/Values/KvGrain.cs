@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -18,16 +17,6 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
     private const int MaxPageRows = 10_000;
     private const int MaxPageBytes = 1 << 20;
     private const string Answered = nameof(GroupReplyStatus.Answered);
-
-    public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch)
-    {
-        RequestMeasurement measured = RequestMetrics.Begin();
-        GroupReply reply =
-            await store.Batches.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch));
-        measured.End(reply.Status.ToString());
-        return MessageConverter.ToMessage(reply, nodes.SiloName,
-            reply.LeaderHint is { } leader ? places.SiloOf(leader) : null);
-    }
 
     public Task Put(byte[] key, byte[] value, KvFamily family) =>
         GuardAsync(() => store.Client.PutAsync(key, value, (ColumnFamily)family));

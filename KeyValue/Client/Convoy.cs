@@ -7,11 +7,11 @@ namespace Orleans.Raft.KeyValue;
 /// A lane that is later than that travels alone for a while, longer each time, so that a slow group does not slow down
 /// the rest.
 /// </summary>
-/// <remarks>Only large batches do this. With few callers, waiting would cost time and save nothing.</remarks>
+/// <remarks>Only a busy client does this. With few callers, waiting would cost time and save nothing.</remarks>
 internal sealed class Convoy : IDisposable
 {
-    /// <summary>The minimum number of operations for a batch to travel with others.</summary>
-    public const int LeastOperations = 8;
+    /// <summary>How many calls must wait in the client for its batches to travel together.</summary>
+    public const int LeastCalls = 32;
 
     /// <summary>
     /// The maximum number of batches that a late lane sends alone. The number starts at one and doubles each time the
@@ -37,6 +37,9 @@ internal sealed class Convoy : IDisposable
         _timer = time.CreateTimer(static convoy => ((Convoy)convoy!).LeaveLateOnes(), this, Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan);
     }
+
+    /// <summary>Completes when the lanes that wait for late ones leave; null if none waits.</summary>
+    public Task? Boarding => Volatile.Read(ref _waiting)?.Task;
 
     /// <summary>A lane's batch leaves.</summary>
     public void Depart(object lane)

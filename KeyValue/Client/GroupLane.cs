@@ -29,6 +29,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private bool IsWrite => Kind == RequestKind.Write;
 
+    /// <summary>Null while this lane's batches travel alone.</summary>
+    private Convoy? Convoy => IsWrite && Client.WaitingCalls >= Convoy.LeastCalls ? Client.Convoy : null;
+
     /// <summary>Why the last attempt did not succeed; for the message of a call that expires.</summary>
     protected string LastProblem { get; set; } = "not sent yet";
 
@@ -41,7 +44,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             _pumping = true;
         }
         _ = Task.Factory.StartNew(static lane => ((GroupLane)lane!).PumpAsync(), this, CancellationToken.None,
-            TaskCreationOptions.DenyChildAttach, Client.Scheduler);
+            TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
     }
 
     /// <summary>Ends overdue calls, whether queued or in flight.</summary>
@@ -72,8 +75,17 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     /// <returns>Null if the batch made progress; else how urgently to try again.</returns>
     protected abstract Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch);
 
+    /// <summary>Sends the encoded batch to the group.</summary>
+    protected Task<GroupReply> ExecuteAsync(byte[] encoded) => Client.Connection.ExecuteAsync(
+        Group, new GroupRequest(Kind, encoded) { HasCompany = Client.WaitingCalls > _batch.Count });
+
     private async Task PumpAsync()
     {
+        if (Convoy?.Boarding is { } boarding)
+        {
+            await boarding;
+            await Task.Yield();
+        }
         int failures = 0;
         while (TakeBatch())
         {
@@ -107,8 +119,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     {
         _together = Task.CompletedTask;
         // Other lanes must not wait for a group that keeps failing.
-        if (Client.Convoy is not { } convoy || !IsWrite || failures > 0 || _batch.Count < Convoy.LeastOperations)
-            return await AttemptAsync(_batch);
+        if (Convoy is not { } convoy || failures > 0) return await AttemptAsync(_batch);
         convoy.Depart(this);
         bool succeeded = false;
         try

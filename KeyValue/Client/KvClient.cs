@@ -49,6 +49,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <summary>Null if batches to different groups do not wait for each other.</summary>
     internal Convoy? Convoy { get; }
 
+    /// <summary>How many calls are queued or under way.</summary>
+    internal int WaitingCalls => Volatile.Read(ref _queued);
+
     internal StoreLimits Limits => _routes!.Limits;
 
     /// <summary>The range map as this client knows it; null until it is first loaded.</summary>
@@ -180,11 +183,10 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         Arguments.CheckKey(key, options.Family, routes.Limits);
         RequestKind kind = KindOf(options.Consistency);
-        var read = new ReadBatchWriter();
-        read.AddGet(options.Family, key.Span);
+        byte[] read = ReadBatchWriter.OneGet(options.Family, key.Span);
         GroupId group = routes.Ranges.Find(key.Span).Group;
         OperationAnswer answer =
-            await Send(group, kind, read.ToArray(), deadline, expected: null, canMove: true, cancellationToken);
+            await Send(group, kind, read, deadline, expected: null, canMove: true, cancellationToken);
         if (answer.Status == AnswerStatus.NotFound) return null;
         Require(answer, AnswerStatus.Value);
         return answer.Value;

@@ -13,7 +13,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
         foreach (PendingOperation operation in batch) _writer.AddAll(operation.Encoded);
         PendingOperation[] sent = [.. batch];
 
-        GroupReply reply = await Client.Connection.ExecuteAsync(Group, new GroupRequest(Kind, _writer.ToArray()));
+        GroupReply reply = await ExecuteAsync(_writer.ToArray());
         if (reply.Status == GroupReplyStatus.Malformed)
         {
             foreach (PendingOperation operation in sent)

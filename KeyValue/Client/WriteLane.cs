@@ -28,8 +28,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         foreach (PendingOperation operation in sent)
             _writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
 
-        GroupReply reply =
-            await Client.Connection.ExecuteAsync(Group, new GroupRequest(RequestKind.Write, _writer.ToArray()));
+        GroupReply reply = await ExecuteAsync(_writer.ToArray());
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
@@ -114,8 +113,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         foreach (PendingOperation operation in batch) operation.IsSent = false;
         _writer.Reset();
         _writer.AddUnsessioned(Operation.OpenSession(Client.Limits.SessionTimeoutMilliseconds));
-        GroupReply reply =
-            await Client.Connection.ExecuteAsync(Group, new GroupRequest(RequestKind.Write, _writer.ToArray()));
+        GroupReply reply = await ExecuteAsync(_writer.ToArray());
         if (reply.Status == GroupReplyStatus.Answered)
         {
             OperationAnswer answer = OperationAnswer.ReadAll(reply.Answers.Span)[0];

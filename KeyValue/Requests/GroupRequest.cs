@@ -36,7 +36,11 @@ public enum RequestKind : byte
 /// <param name="Batch">What <see cref="CommandBatchWriter"/>, <see cref="ReadBatchWriter"/> or
 /// <see cref="AdministrationCodec"/> wrote. Never changed after it was sent.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch);
+public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
+{
+    /// <summary>Whether the client has other calls, whose batches may share a message with this one.</summary>
+    public bool HasCompany { get; init; }
+}
 
 /// <summary>What became of a <see cref="GroupRequest"/> as a whole.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

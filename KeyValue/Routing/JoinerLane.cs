@@ -104,8 +104,8 @@ internal sealed class JoinerLane(
         }
     }
 
-    private sealed class Part(ReadOnlyMemory<byte> batch, int count)
-        : TaskCompletionSource<GroupReply>(TaskCreationOptions.RunContinuationsAsynchronously)
+    /// <summary>Never completed under the lock, so a caller on the same scheduler may go on at once.</summary>
+    private sealed class Part(ReadOnlyMemory<byte> batch, int count) : TaskCompletionSource<GroupReply>
     {
         public ReadOnlyMemory<byte> Batch { get; } = batch;
 

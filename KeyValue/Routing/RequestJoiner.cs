@@ -36,14 +36,15 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
 
     public ValueTask<StoreRoutes?> GetRoutesAsync() => target.GetRoutesAsync();
 
-    public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
+    public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         if (request.Kind is RequestKind.Administer or RequestKind.Watch or RequestKind.Maintain or RequestKind.Restore)
-            return await target.ExecuteAsync(group, request);
-        if ((_limits ?? await LoadLimitsAsync()) is not { } limits) return GroupReply.Of(GroupReplyStatus.Unavailable);
+            return target.ExecuteAsync(group, request);
+        if (_limits is not { } limits) return ExecuteFirstAsync(group, request);
         // One caller's broken batch must not spoil those it would be joined with.
-        if (!TryCount(request, limits, out int count)) return GroupReply.Of(GroupReplyStatus.Malformed);
-        return await LaneOf(group, request.Kind).ExecuteAsync(request.Batch, count);
+        return TryCount(request, limits, out int count)
+            ? LaneOf(group, request.Kind).ExecuteAsync(request.Batch, count)
+            : Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed));
     }
 
     private static bool TryCount(in GroupRequest request, StoreLimits limits, out int count)
@@ -58,7 +59,12 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
         };
     }
 
-    private async ValueTask<StoreLimits?> LoadLimitsAsync() => _limits = (await target.GetRoutesAsync())?.Limits;
+    private async Task<GroupReply> ExecuteFirstAsync(GroupId group, GroupRequest request)
+    {
+        if (await target.GetRoutesAsync() is not { } routes) return GroupReply.Of(GroupReplyStatus.Unavailable);
+        _limits = routes.Limits;
+        return await ExecuteAsync(group, request);
+    }
 
     private JoinerLane LaneOf(GroupId group, RequestKind kind)
     {

@@ -171,9 +171,9 @@ public sealed class ConvoyTests
 
     /// <summary>The same, seen from outside: whether a group's next batch leaves while another group's is away.</summary>
     [Theory]
-    [InlineData(Convoy.LeastOperations, true, false)]
-    [InlineData(Convoy.LeastOperations - 1, true, true)] // Small batches do not wait.
-    [InlineData(Convoy.LeastOperations, false, true)] // Batches within one process do not wait.
+    [InlineData(Convoy.LeastCalls, true, false)]
+    [InlineData(Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
+    [InlineData(Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
     public void Large_batches_to_several_groups_leave_together(int writes, bool isRemote, bool leavesAlone)
     {
         var client = new Held(isRemote);
@@ -191,11 +191,11 @@ public sealed class ConvoyTests
     public void No_lane_waits_for_a_group_that_has_refused()
     {
         var client = new Held(isRemote: true);
-        List<Running<bool>> refused = client.Write("z", Convoy.LeastOperations);
+        List<Running<bool>> refused = client.Write("z", Convoy.LeastCalls);
         client.Refuse("z");
         client.Cluster.RunUntil(() => client.Away.SequenceEqual(["z"]), Seconds(1), "it is asked again");
-        List<Running<bool>> first = client.Write("A", Convoy.LeastOperations);
-        List<Running<bool>> next = client.AnswerAndWrite("A", first, Convoy.LeastOperations);
+        List<Running<bool>> first = client.Write("A", Convoy.LeastCalls);
+        List<Running<bool>> next = client.AnswerAndWrite("A", first, Convoy.LeastCalls);
         Assert.Equal(["z", "A"], client.Away);
         client.Answer("A", next);
         client.Answer("z", refused);

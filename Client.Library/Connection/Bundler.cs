@@ -1,0 +1,96 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>
+/// Puts batches that leave for the same silo at the same moment into one message, because a message costs far more than
+/// its content. A batch waits only for work that is queued already, never for a timer. Any thread may call it.
+/// </summary>
+/// <param name="send">Sends batches that go the same way, and gives each its reply.</param>
+internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler)
+{
+    /// <summary>A bundle is closed when it has so many bytes or batches. The batches also bound its reply.</summary>
+    internal const int FullBytes = 256 << 10;
+    internal const int FullBatches = 64;
+
+    private const int MaxYields = 4;
+
+    private readonly Lock _lock = new();
+    private List<WaitingBatch> _waiting = [];
+
+    public Task<GroupReply> SendAsync(WaitingBatch batch)
+    {
+        lock (_lock)
+        {
+            _waiting.Add(batch);
+            if (_waiting.Count > 1) return batch.Task;
+        }
+        _ = Task.Factory.StartNew(static bundler => ((Bundler)bundler!).DepartAsync(), this, CancellationToken.None,
+            TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, scheduler);
+        return batch.Task;
+    }
+
+    private async Task DepartAsync()
+    {
+        List<WaitingBatch> leaving;
+        for (int yields = 0, seen = 1; ; yields++)
+        {
+            lock (_lock)
+            {
+                // While batches keep coming, more are likely to follow.
+                if (_waiting.Count == seen || yields == MaxYields)
+                {
+                    (leaving, _waiting) = (_waiting, []);
+                    break;
+                }
+                seen = _waiting.Count;
+            }
+            await Task.Yield();
+        }
+        foreach (IEnumerable<WaitingBatch> batches in leaving.GroupBy(static batch => batch.Way)) Divide(batches);
+    }
+
+    private void Divide(IEnumerable<WaitingBatch> batches)
+    {
+        List<WaitingBatch> bundle = [];
+        int bytes = 0;
+        foreach (WaitingBatch batch in batches)
+        {
+            if (bytes >= FullBytes || bundle.Count == FullBatches)
+            {
+                _ = SendOrFailAsync(bundle);
+                (bundle, bytes) = ([], 0);
+            }
+            bundle.Add(batch);
+            bytes += batch.Request.Batch.Length;
+        }
+        _ = SendOrFailAsync(bundle);
+    }
+
+    private async Task SendOrFailAsync(List<WaitingBatch> bundle)
+    {
+        try
+        {
+            await send(bundle);
+        }
+#pragma warning disable CA1031 // Every exception is passed to the callers.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            foreach (WaitingBatch batch in bundle) batch.TrySetException(failure);
+        }
+    }
+}
+
+/// <summary>A batch on its way, and the promise of its reply.</summary>
+/// <param name="key">The grain key that leads to the silo of the group's leader.</param>
+internal sealed class WaitingBatch(int key, GroupId group, GroupRequest request) : TaskCompletionSource<GroupReply>
+{
+    public GroupId Group => group;
+
+    public GroupRequest Request => request;
+
+    /// <summary>What the batches of one bundle have in common.</summary>
+    public (int Key, RequestKind Kind) Way => (key, request.Kind);
+}

@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Any thread may call it.</summary>
+/// <param name="isHere">Whether this silo hosts a node.</param>
+internal sealed class BundleServer(IStoreConnection store, Func<NodeName, bool> isHere, TimeProvider time)
+{
+    /// <summary>After its first reply, a bundle waits twice as long as that took, but at least this long.</summary>
+    internal static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
+
+    /// <summary>How long replies can be collected. No client waits longer for a call.</summary>
+    internal static readonly TimeSpan TicketLifetime = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<Guid, Task<GroupReply>?[]> _uncollected = new();
+
+    public async Task<BundleReplyMessage> ExecuteAsync(RequestKind kind, uint[] groups, byte[][] batches)
+    {
+        if (groups is not { Length: > 0 } || groups.Length != batches?.Length)
+            throw new KvGrainException("BadArgument", "A bundle needs one group for each batch; nothing was changed.");
+        long began = time.GetTimestamp();
+        var replies = new Task<GroupReply>[groups.Length];
+        for (int i = 0; i < replies.Length; i++)
+            replies[i] = store.ExecuteAsync(new GroupId(groups[i]), new GroupRequest(kind, batches[i]));
+
+        await Task.WhenAny(replies);
+        TimeSpan patience = 2 * time.GetElapsedTime(began);
+        // A batch that failed throws when it is collected.
+        await Task.WhenAll((Task[])replies).WaitAsync(patience > LeastPatience ? patience : LeastPatience, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        byte[]?[] answers = Array.ConvertAll(replies, AnswersOf);
+        if (Array.IndexOf(answers, null) < 0) return new BundleReplyMessage(answers, Guid.Empty);
+        var ticket = Guid.NewGuid();
+        _ = KeepAsync(ticket, [.. replies.Select((reply, i) => answers[i] is null ? reply : null)]);
+        return new BundleReplyMessage(answers, ticket);
+    }
+
+    /// <summary>A reply that was left out. Its status is Unknown if the ticket is too old, or another silo's.</summary>
+    public Task<GroupReply> CollectAsync(Guid ticket, int place) =>
+        _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
+        ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
+
+    private byte[]? AnswersOf(Task<GroupReply> reply) => reply.IsCompletedSuccessfully
+        && reply.Result is { Status: GroupReplyStatus.Answered, LeaderHint: { } leader } && isHere(leader)
+            ? Payload.Of(reply.Result.Answers)
+            : null;
+
+    private async Task KeepAsync(Guid ticket, Task<GroupReply>?[] replies)
+    {
+        _uncollected[ticket] = replies;
+        await Task.Delay(TicketLifetime, time);
+        _uncollected.TryRemove(ticket, out _);
+    }
+}

@@ -1,0 +1,128 @@
+using Orleans.Raft.Client;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Batches for several groups in one message: how a client makes bundles, and how a silo runs them.</summary>
+public sealed class BundleTests
+{
+    private static readonly NodeName Here = new("here");
+
+    private readonly DeterministicScheduler _scheduler = new();
+    private readonly VirtualTime _time = new();
+    private readonly HeldGroups _groups = new();
+    private readonly BundleServer _server;
+
+    public BundleTests() => _server = new BundleServer(_groups, node => node == Here, _time);
+
+    [Fact]
+    public void Batches_of_one_kind_for_one_silo_leave_together()
+    {
+        List<string> bundles = Send(Batch(key: 0, group: 1), Batch(key: 1, group: 2), Batch(key: 0, group: 3),
+            Batch(key: 0, group: 4, RequestKind.LinearizableRead));
+        Assert.Equal(["g1 g3", "g2", "g4"], bundles);
+    }
+
+    [Fact]
+    public void A_full_bundle_takes_no_more_batches()
+    {
+        Assert.Equal(["g1 g2", "g3"], Send(Batch(0, 1), Batch(0, 2, bytes: Bundler.FullBytes), Batch(0, 3)));
+        Assert.Equal(2, Send([.. Enumerable.Range(1, Bundler.FullBatches + 1).Select(i => Batch(0, (uint)i))]).Count);
+    }
+
+    [Fact]
+    public void All_callers_hear_of_a_bundle_that_could_not_be_sent()
+    {
+        var bundler = new Bundler(_ => throw new InvalidOperationException("not connected"), _scheduler);
+        Task[] replies = [bundler.SendAsync(Batch(0, 1)), bundler.SendAsync(Batch(0, 2))];
+        _scheduler.RunUntilIdle();
+        Assert.All(replies, reply => Assert.Equal("not connected", reply.Exception?.InnerException?.Message));
+    }
+
+    [Theory]
+    [InlineData("a", true, true)]
+    [InlineData("b", true, false)]
+    [InlineData("a", false, false)] // A silo of 0.1.0.
+    public void Bundles_go_only_to_a_leaders_silo_that_takes_them(string leader, bool takesBundles, bool isBundled)
+    {
+        var keys = new GatewayKeys();
+        keys.Learn(group: 1, key: 0, servedBy: "a", leader, takesBundles: takesBundles);
+        Assert.Equal(isBundled, keys.MayBundle(1, 0));
+        keys.Fail(group: 2, key: 0);
+        Assert.False(keys.MayBundle(1, 0));
+    }
+
+    [Fact]
+    public void A_group_that_is_late_again_and_again_travels_alone_for_longer()
+    {
+        var keys = new GatewayKeys();
+        keys.Learn(group: 1, key: 0, "a", "a", takesBundles: true);
+        int AloneAfter(bool wasLate)
+        {
+            keys.NoteBundled(1, wasLate);
+            return Enumerable.Range(0, 100).TakeWhile(_ => !keys.MayBundle(1, 0)).Count();
+        }
+        Assert.Equal([0, 1, 3, 7, 0, 0], Array.ConvertAll([true, true, true, true, false, true], AloneAfter));
+    }
+
+    [Fact]
+    public async Task A_slow_group_does_not_hold_up_its_bundle_and_its_reply_is_collected()
+    {
+        _groups.Replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        Assert.False(bundle.IsCompleted);
+        _time.Advance(BundleServer.LeastPatience);
+        BundleReplyMessage reply = await bundle;
+        Assert.Equal([[1], null], reply.Answers);
+
+        Task<GroupReply> late = _server.CollectAsync(reply.Ticket, 1);
+        _groups.Replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
+        Assert.Equal([2], (await late).Answers.ToArray());
+    }
+
+    [Fact]
+    public async Task Refusals_and_answers_of_other_silos_are_collected_whole()
+    {
+        _groups.Replies[1].SetResult(GroupReply.Of(GroupReplyStatus.Busy));
+        _groups.Replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, default, new NodeName("there")));
+        BundleReplyMessage reply = await _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        Assert.All(reply.Answers, Assert.Null);
+        Assert.Equal(GroupReplyStatus.Busy, (await _server.CollectAsync(reply.Ticket, 0)).Status);
+        Assert.Equal(new NodeName("there"), (await _server.CollectAsync(reply.Ticket, 1)).LeaderHint);
+        Assert.Equal(GroupReplyStatus.Unknown, (await _server.CollectAsync(reply.Ticket, 2)).Status);
+        Assert.Equal(GroupReplyStatus.Unknown, (await _server.CollectAsync(Guid.Empty, 0)).Status);
+    }
+
+    [Fact]
+    public Task A_bundle_with_more_batches_than_groups_is_refused() =>
+        Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync(RequestKind.Write, [1], [[], []]));
+
+    private static WaitingBatch Batch(int key, uint group, RequestKind kind = RequestKind.Write, int bytes = 1) =>
+        new(key, new GroupId(group), new GroupRequest(kind, new byte[bytes]));
+
+    private List<string> Send(params WaitingBatch[] batches)
+    {
+        List<string> bundles = [];
+        var bundler = new Bundler(bundle =>
+        {
+            bundles.Add(string.Join(' ', bundle.Select(batch => batch.Group)));
+            return Task.CompletedTask;
+        }, _scheduler);
+        foreach (WaitingBatch batch in batches) _ = bundler.SendAsync(batch);
+        _scheduler.RunUntilIdle();
+        return bundles;
+    }
+
+    private sealed class HeldGroups : IStoreConnection
+    {
+        public TaskCompletionSource<GroupReply>[] Replies { get; } = [new(), new(), new()];
+
+        public ValueTask<StoreRoutes?> GetRoutesAsync() => default;
+
+        public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) => Replies[group.Value].Task;
+    }
+}
