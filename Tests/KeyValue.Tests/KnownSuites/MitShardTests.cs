@@ -119,8 +119,11 @@ public sealed class MitShardTests
     {
         StoreCluster cluster = Start();
         Write(cluster, cluster.CreateClient(), "a");
+        // Otherwise the controller begins to balance before it knows that two nodes leave.
+        cluster.Administer(new SwitchBalanceRequest(On: false));
         Enter(cluster, Late);
         foreach (NodeName node in cluster.Names.Take(2)) cluster.Administer(new DrainNodeRequest(node));
+        cluster.Administer(new SwitchBalanceRequest(On: true));
         foreach (NodeName node in cluster.Names.Take(2)) cluster.Complete(new DrainNodeRequest(node));
         cluster.WaitUntilEven();
         // Each of the two held one replica of every group, and of the meta group.
