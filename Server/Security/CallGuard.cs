@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
-using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
@@ -28,7 +27,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
 
     private readonly HashSet<Type> _dataCalls = [];
-    private Type? _execute;
+    private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
     private bool _hasPassedPreamble;
 
     public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
@@ -121,7 +120,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     {
         Type type = message.ReadBodyType(serializer) ?? typeof(object);
         if (_dataCalls.Contains(type)) return null;
-        if (type != _execute)
+        if (!_batchChecks.TryGetValue(type, out Func<IInvokable, string?>? check))
         {
             if (type.IsAbstract || !type.IsAssignableTo(typeof(IInvokable))) return "a message that is no call";
             var call = (IInvokable)RuntimeHelpers.GetUninitializedObject(type);
@@ -131,12 +130,12 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
                 _dataCalls.Add(type);
                 return null;
             }
-            if (contract != typeof(IKvGrain) || method != nameof(IKvGrain.Execute)) return $"{contract.Name}.{method}";
-            _execute = type;
+            check = CallRules.FindBatchCheck(contract, method);
+            if (check is null) return $"{contract.Name}.{method}";
+            _batchChecks[type] = check;
         }
-        using var execute = (IInvokable)serializer.Deserialize<object>(message.Body)!;
-        return CallRules.FindAdministration(new GroupId((uint)execute.GetArgument(0)!),
-            (RequestKind)(byte)execute.GetArgument(1)!, (byte[]?)execute.GetArgument(2));
+        using var arguments = (IInvokable)serializer.Deserialize<object>(message.Body)!;
+        return check(arguments);
     }
 
     private static void Copy(ReadOnlySequence<byte> bytes, PipeWriter output)

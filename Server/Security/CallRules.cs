@@ -3,6 +3,7 @@ using Orleans.Metadata;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Server;
 
@@ -20,6 +21,7 @@ internal static class CallRules
         if (contract == typeof(IRouterGrain))
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);
+        if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
         // Every client reads the manifest, which lists the cluster's grain types.
         if (contract.IsAssignableTo(typeof(ISystemTarget)))
             return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";
@@ -34,8 +36,18 @@ internal static class CallRules
         };
     }
 
-    /// <summary>Names what needs an administrator in a call of <see cref="IKvGrain.Execute"/>; null if nothing
-    /// does.</summary>
+    /// <summary>For a method that takes batches, a function that names what needs an administrator in a call's
+    /// arguments. Null for all other methods.</summary>
+    public static Func<IInvokable, string?>? FindBatchCheck(Type contract, string method) => method switch
+    {
+        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => FindAdministration(
+            new GroupId((uint)call.GetArgument(0)!), (RequestKind)call.GetArgument(1)!, (byte[]?)call.GetArgument(2)),
+        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => FindInBundle(
+            (RequestKind)call.GetArgument(0)!, (uint[]?)call.GetArgument(1), (byte[][]?)call.GetArgument(2)),
+        _ => null,
+    };
+
+    /// <summary>Names what needs an administrator in a batch; null if nothing does.</summary>
     public static string? FindAdministration(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
     {
         if (kind == RequestKind.Administer)
@@ -54,6 +66,12 @@ internal static class CallRules
             _ => $"a request of kind {kind}",
         };
     }
+
+    private static string? FindInBundle(RequestKind kind, uint[]? groups, byte[][]? batches) =>
+        groups is null || batches is null || groups.Length != batches.Length
+            ? "a bundle in an unknown format"
+            : groups.Zip(batches, (group, batch) => FindAdministration(new GroupId(group), kind, batch))
+                .FirstOrDefault(found => found is not null);
 
     private static string? FindCommand(ReadOnlySpan<byte> batch)
     {

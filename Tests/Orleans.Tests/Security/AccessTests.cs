@@ -57,6 +57,16 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     }
 
     [Fact]
+    public async Task Every_batch_of_a_bundle_is_checked()
+    {
+        const byte Read = (byte)RequestKind.StaleRead;
+        IBundleGrain grain = Grains.GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
+        Assert.Equal(2, (await AnswerAsync(() => grain.ExecuteMany(Read, [1, 1], [[], []]))).Answers.Length);
+        await RequireRefusedAsync("meta group", AnswerAsync(() => grain.ExecuteMany(Read, [1, 0], [[], []])));
+        await RequireRefusedAsync("unknown format", AnswerAsync(() => grain.ExecuteMany(Read, [1, 0], [[]])));
+    }
+
+    [Fact]
     public async Task The_applications_grains_work_as_without_rules_and_see_no_secret()
     {
         IEchoGrain grain = Grains.GetGrain<IEchoGrain>(0);
@@ -89,6 +99,15 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     }
 
     Task<string> IEchoObserver.Ask() => Task.FromResult("here");
+
+    /// <summary>Waits for an answer of a method whose own timeout is too short for a busy machine.</summary>
+    private static async Task<T> AnswerAsync<T>(Func<Task<T>> send)
+    {
+        Task<T>? call = null;
+        await RaftTestCluster.WaitAsync("the silo answers",
+            async () => await Record.ExceptionAsync(() => call = send()) is not TimeoutException);
+        return await call!;
+    }
 
     private static async Task RequireRefusedAsync(string name, Task call)
     {

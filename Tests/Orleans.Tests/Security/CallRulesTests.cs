@@ -18,9 +18,9 @@ public sealed class CallRulesTests
             .SelectMany(type => type.GetMethods());
 
     [Fact]
-    public void Only_two_interfaces_of_the_store_are_open_for_data()
+    public void Only_the_stores_interfaces_for_clients_are_open_for_data()
     {
-        Assert.Equal([nameof(IKvGrain), nameof(IRouterGrain)], StoreMethods
+        Assert.Equal([nameof(IBundleGrain), nameof(IKvGrain), nameof(IRouterGrain)], StoreMethods
             .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))
             .Select(method => method.DeclaringType!.Name).Distinct().Order());
         Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
