@@ -23,8 +23,8 @@ public interface IBundleGrain : IGrainWithIntegerKey
 }
 
 /// <summary>The reply to a bundle.</summary>
-/// <param name="Answers">For each batch, the answers of its group's leader on this silo. Null if the batch is late or
-/// had any other outcome; <see cref="IBundleGrain.Collect"/> tells it then.</param>
+/// <param name="Answers">For each batch, the answers of its group's leader on this silo. Null if the batch is late,
+/// had any other outcome, or did not fit; <see cref="IBundleGrain.Collect"/> tells it then.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.BundleReply")]
 public sealed record BundleReplyMessage([property: Id(0)] byte[]?[] Answers, [property: Id(1)] Guid Ticket);

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Client;
 /// <param name="send">Sends batches that go the same way, and gives each its reply.</param>
 internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler)
 {
-    /// <summary>A bundle is closed when it has so many bytes or batches. The batches also bound its reply.</summary>
+    /// <summary>A bundle is closed when it has so many bytes or batches.</summary>
     internal const int FullBytes = 256 << 10;
     internal const int FullBatches = 64;
 

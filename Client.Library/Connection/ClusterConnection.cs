@@ -74,7 +74,7 @@ internal sealed class ClusterConnection : IStoreConnection
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         int key = _keys.Choose(group.Value);
-        bool isBundled = request.HasCompany && _keys.MayBundle(group.Value, key);
+        bool isBundled = request.MayShareMessage && _keys.MayBundle(group.Value, key);
         return await (isBundled ? _bundler.SendAsync(new(key, group, request)) : _calls.SendAsync(key, group, request));
     }
 

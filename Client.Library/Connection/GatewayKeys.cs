@@ -62,6 +62,7 @@ internal sealed class GatewayKeys
 
     /// <summary>A group that is late again and again travels alone for longer each time, so that it seldom holds up the
     /// others.</summary>
+    /// <param name="wasLate">Whether its reply had to be collected, for whatever reason.</param>
     public void NoteBundled(uint group, bool wasLate)
     {
         lock (_lock)

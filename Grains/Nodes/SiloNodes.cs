@@ -38,7 +38,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     /// <summary>Runs the replicas, journals and links of all these nodes.</summary>
     internal NodeLoop Loop { get; } =
-        new(TaskScheduler.Default, TimeProvider.System, Math.Max(2, Environment.ProcessorCount));
+        new(TaskScheduler.Default, TimeProvider.System, Math.Max(4, Environment.ProcessorCount));
 
     /// <summary>The nodes that this silo hosts now, sorted by name.</summary>
     public IReadOnlyList<SiloNode> Hosted => [.. _nodes.Values.OrderBy(node => node.Name)];

@@ -107,8 +107,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     }
 
     /// <summary>A silo that shuts down deactivates all grains at once, and the others may still write their state. So
-    /// the replica works on until its node stops it. An activation's scheduler outlives it, but its timers do
-    /// not.</summary>
+    /// the replica works on until its node stops it. The grain's timer has ended by then.</summary>
     private async Task TickUntilStoppedAsync(Replica replica)
     {
         using var timer = new PeriodicTimer(nodes.Options.TickPeriod);

@@ -13,13 +13,14 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
     SiloNodes nodes, SiloRoutes routes, Departures departures)
     : GrainService(id, silo, loggerFactory), ISiloTransport
 {
-    public Task Deliver(byte[] frame, string node)
-    {
-        // On the loop, all messages of the frame reach their replicas before the first one's turn.
-        if (nodes.Find(new NodeName(node))?.Store is not { } store) return Task.CompletedTask;
-        return Task.Factory.StartNew(
-            () => store.Receive(frame), CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop);
-    }
+    // On the loop, all messages of a frame reach their replicas before the first one's turn. Frames are taken one at a
+    // time, or a small one would overtake a large one.
+    private readonly TaskFactory _intake =
+        new(new ConcurrentExclusiveSchedulerPair(nodes.Loop, 1, FrameWindow.MaxFrames).ExclusiveScheduler);
+
+    private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
+
+    public Task Deliver(byte[] frame, string node) => _intake.StartNew(() => Receive(frame, node));
 
     public Task Pass(byte[] frame, string node)
     {
@@ -45,4 +46,18 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
         nodes.FindReplica(new GroupId(group)) is { } here
             ? await here.Replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch))
             : GroupReply.Of(GroupReplyStatus.Unavailable), nodes.SiloName);
+
+    private void Receive(byte[] frame, string node)
+    {
+        try
+        {
+            nodes.Find(new NodeName(node))?.Store?.Receive(frame);
+        }
+        // Nobody waits for most frames.
+        catch (Exception failure)
+        {
+            NetworkLog.NotTaken(_logger, failure, node);
+            throw;
+        }
+    }
 }

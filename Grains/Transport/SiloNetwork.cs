@@ -95,6 +95,9 @@ internal static partial class NetworkLog
     [LoggerMessage(70, LogLevel.Debug, "A frame of {Bytes} bytes to {Node} is lost: {Why}")]
     public static partial void Lost(ILogger logger, NodeName node, int bytes, string why);
 
+    [LoggerMessage(69, LogLevel.Error, "{Node} could not take a frame")]
+    public static partial void NotTaken(ILogger logger, Exception failure, string node);
+
     [LoggerMessage(71, LogLevel.Debug, "{Node} did not report its status: {Why}")]
     public static partial void NoView(ILogger logger, NodeName node, string why);
 }

@@ -7,13 +7,18 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Any thread may call it.</summary>
 /// <param name="isHere">Whether this silo hosts a node.</param>
-internal sealed class BundleServer(IStoreConnection store, Func<NodeName, bool> isHere, TimeProvider time)
+internal sealed class BundleServer(
+    Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeProvider time)
 {
-    /// <summary>After its first reply, a bundle waits twice as long as that took, but at least this long.</summary>
+    /// <summary>After its first reply, a bundle waits twice as long as that took, within these bounds.</summary>
     internal static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
+    private static readonly TimeSpan MostPatience = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A reply with so many bytes takes no more answers; the client collects the others.</summary>
+    internal const int FullReplyBytes = 4 << 20;
 
     /// <summary>How long replies can be collected. No client waits longer for a call.</summary>
-    internal static readonly TimeSpan TicketLifetime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TicketLifetime = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<Guid, Task<GroupReply>?[]> _uncollected = new();
 
@@ -24,15 +29,20 @@ internal sealed class BundleServer(IStoreConnection store, Func<NodeName, bool> 
         long began = time.GetTimestamp();
         var replies = new Task<GroupReply>[groups.Length];
         for (int i = 0; i < replies.Length; i++)
-            replies[i] = store.ExecuteAsync(new GroupId(groups[i]), new GroupRequest(kind, batches[i]));
+            replies[i] = execute(new GroupId(groups[i]), new GroupRequest(kind, batches[i]));
 
         await Task.WhenAny(replies);
-        TimeSpan patience = 2 * time.GetElapsedTime(began);
+        long patience = Math.Clamp(2 * time.GetElapsedTime(began).Ticks, LeastPatience.Ticks, MostPatience.Ticks);
         // A batch that failed throws when it is collected.
-        await Task.WhenAll((Task[])replies).WaitAsync(patience > LeastPatience ? patience : LeastPatience, time)
+        await Task.WhenAll((Task[])replies).WaitAsync(new TimeSpan(patience), time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-        byte[]?[] answers = Array.ConvertAll(replies, AnswersOf);
+        byte[]?[] answers = new byte[replies.Length][];
+        for (int i = 0, bytes = 0; i < replies.Length && bytes < FullReplyBytes; i++)
+        {
+            answers[i] = AnswersOf(replies[i]);
+            bytes += answers[i]?.Length ?? 0;
+        }
         if (Array.IndexOf(answers, null) < 0) return new BundleReplyMessage(answers, Guid.Empty);
         var ticket = Guid.NewGuid();
         _ = KeepAsync(ticket, [.. replies.Select((reply, i) => answers[i] is null ? reply : null)]);

@@ -15,6 +15,8 @@ internal static class RequestMetrics
     private static readonly Histogram<double> s_seconds =
         s_meter.CreateHistogram<double>("raft.request_duration_seconds", "s");
 
+    public static bool AreOn => s_seconds.Enabled || s_source.HasListeners();
+
     public static RequestMeasurement Begin([CallerMemberName] string operation = "") =>
         new(operation, s_seconds.Enabled ? Stopwatch.GetTimestamp() : 0, s_source.StartActivity(operation));
 

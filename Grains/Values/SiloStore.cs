@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
@@ -7,19 +8,18 @@ namespace Orleans.Raft.Grains;
 /// <summary>Runs clients' requests on the store.</summary>
 internal sealed class SiloStore : IAsyncDisposable
 {
+    private readonly RequestJoiner _joiner;
+
     public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime)
     {
         var connection = new SiloConnection(nodes, routes, grains);
-        Batches = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
-        Bundles = new BundleServer(Batches, node => nodes.Find(node) is not null, TimeProvider.System);
+        _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
+        Bundles = new BundleServer(ExecuteAsync, node => nodes.Find(node) is not null, TimeProvider.System);
         // The client's lanes already batch all calls of this silo, so it does not go through the joiner.
         Client = new KvClient(connection, TimeProvider.System, TaskScheduler.Default, nodes.Options.Client,
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
     }
-
-    /// <summary>Runs batches of the client library, and combines those of many clients.</summary>
-    public RequestJoiner Batches { get; }
 
     public BundleServer Bundles { get; }
 
@@ -28,5 +28,17 @@ internal sealed class SiloStore : IAsyncDisposable
 
     public OpenWatches Watches { get; }
 
+    /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
+    public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
+        RequestMetrics.AreOn ? MeasureAsync(group, request) : _joiner.ExecuteAsync(group, request);
+
     public ValueTask DisposeAsync() => Client.DisposeAsync();
+
+    private async Task<GroupReply> MeasureAsync(GroupId group, GroupRequest request)
+    {
+        RequestMeasurement measured = RequestMetrics.Begin("Execute");
+        GroupReply reply = await _joiner.ExecuteAsync(group, request);
+        measured.End(reply.Status.ToString());
+        return reply;
+    }
 }

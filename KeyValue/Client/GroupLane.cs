@@ -43,6 +43,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_pumping) return;
             _pumping = true;
         }
+        // At the end of the queue: callers that are about to run add their calls to the first batch.
         _ = Task.Factory.StartNew(static lane => ((GroupLane)lane!).PumpAsync(), this, CancellationToken.None,
             TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
     }
@@ -77,10 +78,11 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     /// <summary>Sends the encoded batch to the group.</summary>
     protected Task<GroupReply> ExecuteAsync(byte[] encoded) => Client.Connection.ExecuteAsync(
-        Group, new GroupRequest(Kind, encoded) { HasCompany = Client.WaitingCalls > _batch.Count });
+        Group, new GroupRequest(Kind, encoded) { MayShareMessage = Client.WaitingCalls > _batch.Count });
 
     private async Task PumpAsync()
     {
+        // A lane that was idle joins those that wait to leave, or it would send its first call alone.
         if (Convoy?.Boarding is { } boarding)
         {
             await boarding;

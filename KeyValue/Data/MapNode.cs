@@ -50,9 +50,9 @@ internal abstract class MapNode(long stamp)
 
     /// <summary>
     /// The eight bytes after each prefix. Only nodes in which two keys had the same prefix have them, such as nodes with
-    /// keys of several tables. Invariant: <c>_seconds[i] == SecondOf(Keys[i])</c>.
+    /// keys of several tables. Invariant: <c>_nextPrefixes[i] == NextPrefixOf(Keys[i])</c>.
     /// </summary>
-    private ulong[]? _seconds;
+    private ulong[]? _nextPrefixes;
 
     private KeyArray _keys;
 
@@ -80,7 +80,7 @@ internal abstract class MapNode(long stamp)
         ulong prefix = PrefixOf(key, _shared);
         int low = FirstPrefixNotBelow(prefix);
         if (low == Count || _prefixes[low] != prefix) return -1;
-        low = FirstSecondNotBelow(key, prefix, low);
+        low = SkipLowerNextPrefixes(key, prefix, low);
         if (!IsCachedAlike(low, key, prefix)) return -1;
         if (IsKey(low, key)) return low;
         if (!IsCachedAlike(low + 1, key, prefix)) return -1;
@@ -95,7 +95,7 @@ internal abstract class MapNode(long stamp)
     private bool IsKey(int at, ReadOnlySpan<byte> key)
     {
         int rest = key.Length - _shared;
-        int cached = _seconds is null ? PrefixBytes : 2 * PrefixBytes;
+        int cached = _nextPrefixes is null ? PrefixBytes : 2 * PrefixBytes;
         if (rest > cached || _shared > HeadBytes) return key.SequenceEqual(Keys[at]);
         return _rests[at] == rest && key[.._shared].SequenceEqual(Head);
     }
@@ -117,7 +117,7 @@ internal abstract class MapNode(long stamp)
         ulong prefix = PrefixOf(key, _shared);
         int low = FirstPrefixNotBelow(prefix);
         if (low == Count || _prefixes[low] != prefix) return low;
-        low = FirstSecondNotBelow(key, prefix, low);
+        low = SkipLowerNextPrefixes(key, prefix, low);
         return IsCachedAlike(low, key, prefix) ? BoundAmongEqualPrefixes(key, prefix, low, afterEqual) : low;
     }
 
@@ -128,7 +128,7 @@ internal abstract class MapNode(long stamp)
         MapWarmer.Fetch(ref _prefixes[0], Capacity * sizeof(ulong));
         MapWarmer.Fetch(ref _rests[0], Capacity);
         MapWarmer.Fetch(ref _head[0], HeadBytes);
-        MapWarmer.Fetch(ref _seconds, sizeof(ulong));
+        MapWarmer.Fetch(ref _nextPrefixes, sizeof(ulong));
     }
 
     protected void InsertKey(int at, byte[] key)
@@ -138,7 +138,7 @@ internal abstract class MapNode(long stamp)
         OpenGap(Keys, at, Count);
         OpenGap<ulong>(_prefixes, at, Count);
         OpenGap<byte>(_rests, at, Count);
-        if (_seconds is not null) OpenGap<ulong>(_seconds, at, Count);
+        if (_nextPrefixes is not null) OpenGap<ulong>(_nextPrefixes, at, Count);
         Keys[at] = key;
         SetPrefix(at);
         ulong prefix = _prefixes[at];
@@ -152,7 +152,7 @@ internal abstract class MapNode(long stamp)
         CloseGap(Keys, at, Count);
         CloseGap<ulong>(_prefixes, at, Count);
         CloseGap<byte>(_rests, at, Count);
-        if (_seconds is not null) CloseGap<ulong>(_seconds, at, Count);
+        if (_nextPrefixes is not null) CloseGap<ulong>(_nextPrefixes, at, Count);
         Count--;
         if (Count == 0) _shared = 0;
     }
@@ -178,7 +178,7 @@ internal abstract class MapNode(long stamp)
         source.Keys[..source.Count].CopyTo(Keys);
         _prefixes = source._prefixes;
         _rests = source._rests;
-        _seconds = (ulong[]?)source._seconds?.Clone();
+        _nextPrefixes = (ulong[]?)source._nextPrefixes?.Clone();
         _head = source._head;
         Count = source.Count;
         _shared = source._shared;
@@ -189,7 +189,7 @@ internal abstract class MapNode(long stamp)
     {
         int shared = SharedLength();
         if (shared != _shared) Share(shared);
-        else if (_seconds is null) CacheSecondsIfUseful();
+        else if (_nextPrefixes is null) CacheNextPrefixesIfUseful();
     }
 
     private int SharedLength() => Count < 2 ? 0 : Keys[0].AsSpan().CommonPrefixLength(Keys[Count - 1]);
@@ -198,42 +198,42 @@ internal abstract class MapNode(long stamp)
     {
         _shared = shared;
         if (Count > 0) Keys[0].AsSpan(0, Math.Min(shared, HeadBytes)).CopyTo(_head);
-        _seconds = null;
+        _nextPrefixes = null;
         for (int i = 0; i < Count; i++) SetPrefix(i);
-        CacheSecondsIfUseful();
+        CacheNextPrefixesIfUseful();
     }
 
-    private void CacheSecondsIfUseful()
+    private void CacheNextPrefixesIfUseful()
     {
         int at = 1;
         while (at < Count && _prefixes[at] != _prefixes[at - 1]) at++;
         if (at >= Count) return;
-        _seconds = new ulong[Capacity];
-        for (int i = 0; i < Count; i++) _seconds[i] = SecondOf(Keys[i]);
+        _nextPrefixes = new ulong[Capacity];
+        for (int i = 0; i < Count; i++) _nextPrefixes[i] = NextPrefixOf(Keys[i]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ulong SecondOf(ReadOnlySpan<byte> key) => PrefixOf(key, Math.Min(_shared + PrefixBytes, key.Length));
+    private ulong NextPrefixOf(ReadOnlySpan<byte> key) => PrefixOf(key, Math.Min(_shared + PrefixBytes, key.Length));
 
-    /// <summary>Skips the keys that have the given key's prefix and a lower second one.</summary>
-    private int FirstSecondNotBelow(ReadOnlySpan<byte> key, ulong prefix, int low)
+    /// <summary>Skips the keys that have the given key's prefix and a lower next one.</summary>
+    private int SkipLowerNextPrefixes(ReadOnlySpan<byte> key, ulong prefix, int low)
     {
-        if (_seconds is not { } seconds) return low;
-        ulong second = SecondOf(key);
-        while (low < Count && _prefixes[low] == prefix && seconds[low] < second) low++;
+        if (_nextPrefixes is not { } nextPrefixes) return low;
+        ulong next = NextPrefixOf(key);
+        while (low < Count && _prefixes[low] == prefix && nextPrefixes[low] < next) low++;
         return low;
     }
 
     /// <summary>Whether there is a key at an index whose cached bytes are those of the given key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsCachedAlike(int at, ReadOnlySpan<byte> key, ulong prefix) =>
-        at < Count && _prefixes[at] == prefix && (_seconds is null || _seconds[at] == SecondOf(key));
+        at < Count && _prefixes[at] == prefix && (_nextPrefixes is null || _nextPrefixes[at] == NextPrefixOf(key));
 
     private void SetPrefix(int at)
     {
         byte[] key = Keys[at];
         _prefixes[at] = PrefixOf(key, _shared);
-        if (_seconds is not null) _seconds[at] = SecondOf(key);
+        if (_nextPrefixes is not null) _nextPrefixes[at] = NextPrefixOf(key);
         _rests[at] = (byte)Math.Min(key.Length - _shared, byte.MaxValue);
     }
 

@@ -7,8 +7,9 @@ namespace Orleans.Raft.KeyValue;
 /// would wake a thread for almost every task, which costs more than most turns of a replica. The order also batches: a
 /// task that sends frames or begins a flush runs after the turns that wait already, and takes along what they produce.
 /// </summary>
-/// <remarks>Tasks may run side by side: while the loop stays busy, it takes one more thread from time to time. So a long
-/// task does not hold up the others, and a heavy load uses all cores.</remarks>
+/// <remarks>Tasks may run side by side: a task that arrives when the loop has been busy for a millisecond brings one more
+/// thread. So a heavy load uses all cores, and a long task holds up the others only until the next one arrives, which
+/// is the next tick at the latest.</remarks>
 /// <param name="threads">Supplies the threads.</param>
 /// <param name="maxThreads">How many tasks may run at once.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -236,12 +236,12 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
     /// <summary>A replica was opened, or fell asleep, or woke.</summary>
     public void NoteAsleep(Replica replica)
     {
-        if (replica.SetTicking is { } setTicking)
+        // The opening and the first turn may both call this. With the lock, the host hears the newer state last.
+        lock (nodeLock)
         {
-            setTicking(!replica.IsAsleep);
-            return;
+            if (replica.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);
+            else _open.UpdateAwake(replica);
         }
-        lock (nodeLock) _open.UpdateAwake(replica);
     }
 
     public Replica[] TakeAwake(bool all)

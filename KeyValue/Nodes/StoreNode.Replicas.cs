@@ -26,10 +26,10 @@ public sealed partial class StoreNode
         OpenReplicaAsync(group, scheduler, setTicking: null);
 
     /// <summary>Opens a replica that the host ticks by <see cref="Replica.Tick"/>; this node then does not.</summary>
-    /// <param name="scheduler">The scheduler for the replica's turns. Call this method on it.</param>
+    /// <param name="scheduler">The scheduler for the replica's turns.</param>
     /// <param name="setTicking">
-    /// Called on the scheduler with true when the replica starts to need ticks, and with false when it no longer does.
-    /// Null: this node ticks the replica.
+    /// Called with true when the replica starts to need ticks, and with false when it no longer does. It runs on the
+    /// scheduler or within this method, and must not wait. Null: this node ticks the replica.
     /// </param>
     /// <exception cref="ReplicaRefusedException">The group has no replica on this node, or not any more.</exception>
     public async Task<Replica> OpenReplicaAsync(GroupId group, TaskScheduler scheduler, Action<bool>? setTicking)

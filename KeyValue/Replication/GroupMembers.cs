@@ -18,6 +18,9 @@ internal sealed class GroupMembers(Replica replica)
     // Why this replica leaves as soon as it can; null while it belongs to the group.
     private string? _leaving;
 
+    // The descriptor in which this replica was looked for last.
+    private GroupDescriptor? _checked;
+
     /// <summary>
     /// Asks whether the sender still belongs to the group. The core ignores this message, but a member answers any
     /// message from a removed replica with a removal notice.
@@ -97,8 +100,9 @@ internal sealed class GroupMembers(Replica replica)
     {
         if (replica.StopReason is not null) return;
         GroupDescriptor descriptor = replica.State.Descriptor;
-        if (descriptor.HasLeft(replica.Id, replica.Host.Name))
+        if (!ReferenceEquals(descriptor, _checked) && descriptor.HasLeft(replica.Id, replica.Host.Name))
             _leaving ??= $"configuration {descriptor.ConfigVersion} is without it";
+        _checked = descriptor;
         // Replicas that were split off here need this log until they have snapshots of their own.
         if (_leaving is { } why && !replica.SplitOffReplicas.NeedThisLog()) replica.Leave(why);
     }

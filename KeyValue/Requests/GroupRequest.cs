@@ -39,7 +39,7 @@ public enum RequestKind : byte
 public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
 {
     /// <summary>Whether the client has other calls, whose batches may share a message with this one.</summary>
-    public bool HasCompany { get; init; }
+    public bool MayShareMessage { get; init; }
 }
 
 /// <summary>What became of a <see cref="GroupRequest"/> as a whole.</summary>

@@ -16,7 +16,7 @@ internal sealed class PeerLinks(
     // Replaced as a whole.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
 
-    private volatile bool _hasNews;
+    private volatile bool _hasUnsent;
     private bool _flushIsScheduled;
 
     /// <summary>Links to exactly the nodes of a directory; those to nodes that stay are kept.</summary>
@@ -31,13 +31,13 @@ internal sealed class PeerLinks(
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
         (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
-        _hasNews = true;
+        _hasUnsent = true;
     }
 
     /// <summary>Sends the messages after the turns that wait already, so that theirs share the frames.</summary>
     public void FlushSoon(TaskScheduler scheduler)
     {
-        if (!_hasNews || Interlocked.Exchange(ref _flushIsScheduled, true)) return;
+        if (!_hasUnsent || Interlocked.Exchange(ref _flushIsScheduled, true)) return;
         _ = Task.Factory.StartNew(static links => ((PeerLinks)links!).Flush(), this, CancellationToken.None,
             TaskCreationOptions.DenyChildAttach, scheduler);
     }
@@ -45,7 +45,7 @@ internal sealed class PeerLinks(
     public void Flush()
     {
         // Both are cleared first: a message that comes too late for this flush then schedules the next one.
-        _hasNews = false;
+        _hasUnsent = false;
         Interlocked.Exchange(ref _flushIsScheduled, false);
         foreach (Peer peer in _peers.All)
         {

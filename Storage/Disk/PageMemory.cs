@@ -7,7 +7,7 @@ internal static class PageMemory
 {
     public const int PageBytes = 4096;
 
-    /// <summary>So many zeros.</summary>
+    /// <summary>Allocates such memory, filled with zeros.</summary>
     public static ArraySegment<byte> Allocate(int length)
     {
         byte[] array = GC.AllocateArray<byte>(length + PageBytes, pinned: true);

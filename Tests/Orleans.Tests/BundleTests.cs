@@ -14,10 +14,11 @@ public sealed class BundleTests
 
     private readonly DeterministicScheduler _scheduler = new();
     private readonly VirtualTime _time = new();
-    private readonly HeldGroups _groups = new();
+    private readonly TaskCompletionSource<GroupReply>[] _replies = [new(), new(), new()];
     private readonly BundleServer _server;
 
-    public BundleTests() => _server = new BundleServer(_groups, node => node == Here, _time);
+    public BundleTests() =>
+        _server = new BundleServer((group, _) => _replies[group.Value].Task, node => node == Here, _time);
 
     [Fact]
     public void Batches_of_one_kind_for_one_silo_leave_together()
@@ -72,7 +73,7 @@ public sealed class BundleTests
     [Fact]
     public async Task A_slow_group_does_not_hold_up_its_bundle_and_its_reply_is_collected()
     {
-        _groups.Replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
+        _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
         Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
         Assert.False(bundle.IsCompleted);
         _time.Advance(BundleServer.LeastPatience);
@@ -80,21 +81,31 @@ public sealed class BundleTests
         Assert.Equal([[1], null], reply.Answers);
 
         Task<GroupReply> late = _server.CollectAsync(reply.Ticket, 1);
-        _groups.Replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
+        _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
         Assert.Equal([2], (await late).Answers.ToArray());
     }
 
     [Fact]
     public async Task Refusals_and_answers_of_other_silos_are_collected_whole()
     {
-        _groups.Replies[1].SetResult(GroupReply.Of(GroupReplyStatus.Busy));
-        _groups.Replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, default, new NodeName("there")));
+        _replies[1].SetResult(GroupReply.Of(GroupReplyStatus.Busy));
+        _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, default, new NodeName("there")));
         BundleReplyMessage reply = await _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
         Assert.All(reply.Answers, Assert.Null);
         Assert.Equal(GroupReplyStatus.Busy, (await _server.CollectAsync(reply.Ticket, 0)).Status);
         Assert.Equal(new NodeName("there"), (await _server.CollectAsync(reply.Ticket, 1)).LeaderHint);
         Assert.Equal(GroupReplyStatus.Unknown, (await _server.CollectAsync(reply.Ticket, 2)).Status);
         Assert.Equal(GroupReplyStatus.Unknown, (await _server.CollectAsync(Guid.Empty, 0)).Status);
+    }
+
+    [Fact]
+    public async Task Answers_that_do_not_fit_into_the_reply_are_collected()
+    {
+        _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[BundleServer.FullReplyBytes], Here));
+        _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
+        BundleReplyMessage reply = await _server.ExecuteAsync(RequestKind.LinearizableRead, [1, 2], [[], []]);
+        Assert.Equal([true, false], reply.Answers.Select(answers => answers is not null));
+        Assert.Equal([2], (await _server.CollectAsync(reply.Ticket, 1)).Answers.ToArray());
     }
 
     [Fact]
@@ -115,14 +126,5 @@ public sealed class BundleTests
         foreach (WaitingBatch batch in batches) _ = bundler.SendAsync(batch);
         _scheduler.RunUntilIdle();
         return bundles;
-    }
-
-    private sealed class HeldGroups : IStoreConnection
-    {
-        public TaskCompletionSource<GroupReply>[] Replies { get; } = [new(), new(), new()];
-
-        public ValueTask<StoreRoutes?> GetRoutesAsync() => default;
-
-        public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) => Replies[group.Value].Task;
     }
 }

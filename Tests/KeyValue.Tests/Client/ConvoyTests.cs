@@ -174,7 +174,7 @@ public sealed class ConvoyTests
     [InlineData(Convoy.LeastCalls, true, false)]
     [InlineData(Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
     [InlineData(Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
-    public void Large_batches_to_several_groups_leave_together(int writes, bool isRemote, bool leavesAlone)
+    public void A_busy_clients_batches_to_several_groups_leave_together(int writes, bool isRemote, bool leavesAlone)
     {
         var client = new Held(isRemote);
         List<Running<bool>> other = client.Write("z", writes);
