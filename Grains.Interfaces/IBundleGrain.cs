@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Orleans.Concurrency;
 
 namespace Orleans.Raft.Grains.Interfaces;
 

@@ -176,11 +176,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
             (ColumnFamily Family, ReadOnlyMemory<byte> Key) x, (ColumnFamily Family, ReadOnlyMemory<byte> Key) y) =>
             x.Family == y.Family && x.Key.Span.SequenceEqual(y.Key.Span);
 
-        public int GetHashCode((ColumnFamily Family, ReadOnlyMemory<byte> Key) obj)
-        {
-            HashCode hash = default;
-            hash.AddBytes(obj.Key.Span);
-            return hash.ToHashCode();
-        }
+        public int GetHashCode((ColumnFamily Family, ReadOnlyMemory<byte> Key) obj) =>
+            BytesComparer.Instance.GetHashCode(obj.Key);
     }
 }

@@ -35,10 +35,13 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
         try
         {
             TimeSpan deadline = client.NextDeadline();
-            await Tasks.AwaitAllAsync(Array.ConvertAll(parts,
-                part => FinishAsync(id, part.Content.FindBounds().ToRange(), isCommitted, deadline)));
+            var finishing = new Task[parts.Length];
+            for (int i = 0; i < parts.Length; i++)
+                finishing[i] = FinishAsync(id, parts[i].Content.FindBounds().ToRange(), isCommitted, deadline);
+            await (finishing is [var only] ? only : Tasks.AwaitAllAsync(finishing));
             if (!isCommitted) return;
-            await NextForgettingAsync();
+            // A busy client's next batch leaves anyway, and takes this step along.
+            if (client.WaitingCalls < Convoy.LeastCalls) await NextForgettingAsync();
             byte[] forget = TransactionStep.Forget(id, decidingKey.Span);
             await client.SendWrite(client.OwnerOf(decidingKey.Span), forget, deadline, canMove: true, default);
         }

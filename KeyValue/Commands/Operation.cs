@@ -195,15 +195,17 @@ public static partial class Operation
             : null;
 
     /// <summary>The first key of a write, without looking at the rest; false for other operations and for malformed
-    /// ones.</summary>
+    /// ones. A step of a transaction names no column family, so the default one is a guess.</summary>
     internal static bool TryReadFirstKey(
         ReadOnlySpan<byte> operation, out ColumnFamily family, out ReadOnlySpan<byte> key)
     {
         family = default;
         key = default;
         OperationKind? kind = KindOf(operation);
-        if (kind is not (<= OperationKind.Batch or OperationKind.Transaction)) return false;
+        bool isStep = kind is OperationKind.Decide or OperationKind.Finish;
+        if (!isStep && kind is not (<= OperationKind.Batch or OperationKind.Transaction)) return false;
         var reader = new ByteReader(operation[1..]);
+        if (isStep) return reader.TryVarint(out _) && reader.TryVarint(out _) && reader.TryBlock(out key);
         if (kind > OperationKind.CompareAndSet)
         {
             // If there are no conditions, the number of writes follows. Next is the kind of the first condition or

@@ -12,8 +12,11 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed class KeyLocks
 {
-    // By column family; null until the first lock. The values are the bytes of Holders.
-    private OrderedMap[]? _families;
+    // By column family; null until the first lock.
+    private Dictionary<ReadOnlyMemory<byte>, Holders>[]? _families;
+
+    // The keys with writers, in order. Only scans need that, so it is kept from a scan until no lock is left.
+    private OrderedMap[]? _written;
     private readonly List<(ColumnFamily Family, ReadOnlyMemory<byte> Key)> _released = [];
     private long _entry;
 
@@ -27,8 +30,9 @@ internal sealed class KeyLocks
     public void EndEntry()
     {
         foreach ((ColumnFamily family, ReadOnlyMemory<byte> key) in _released)
-            if (!Blocks(family, key.Span, isWrite: true) && _families![(int)family].Remove(key.Span)) Count--;
+            if (!Blocks(family, key.Span, isWrite: true) && _families![(int)family].Remove(key)) Count--;
         _released.Clear();
+        if (Count == 0) _written = null;
     }
 
     /// <summary>Whether a read or write of a key has to wait.</summary>
@@ -43,10 +47,8 @@ internal sealed class KeyLocks
     public byte[]? FirstWritten(in ReadBatchReader scan)
     {
         if (Count == 0) return null;
-        OrderedMapCursor cursor = _families![(int)scan.Family].Cursor();
-        for (bool found = cursor.Seek(in scan); found; found = cursor.Move(in scan))
-            if (MemoryMarshal.Read<Holders>(cursor.Value).Writers > 0) return cursor.Key;
-        return null;
+        OrderedMapCursor cursor = (_written ??= Array.ConvertAll(_families!, SortWritten))[(int)scan.Family].Cursor();
+        return cursor.Seek(in scan) ? cursor.Key : null;
     }
 
     public void Take(TransactionContent part) => Change(part, +1);
@@ -55,21 +57,33 @@ internal sealed class KeyLocks
 
     private void Change(TransactionContent part, int by)
     {
-        _families ??= [new OrderedMap(), new OrderedMap(), new OrderedMap()];
+        _families ??= [new(BytesComparer.Instance), new(BytesComparer.Instance), new(BytesComparer.Instance)];
         foreach (TransactionCondition condition in part.Conditions) Change(condition.Family, condition.Key, by, 0);
         foreach (WriteOperation write in part.Writes) Change(write.Family, write.Key, 0, by);
     }
 
     private void Change(ColumnFamily family, ReadOnlyMemory<byte> key, int readers, int writers)
     {
-        Holders before = Find(family, key.Span) ?? new Holders(0, 0, _entry);
-        Holders after = before with { Readers = before.Readers + readers, Writers = before.Writers + writers };
-        if (_families![(int)family].Set(key.Span, MemoryMarshal.AsBytes(new ReadOnlySpan<Holders>(in after)))) Count++;
-        if (after is { Readers: 0, Writers: 0 }) _released.Add((family, key));
+        ref Holders holders = ref CollectionsMarshal.GetValueRefOrAddDefault(_families![(int)family], key, out bool isOld);
+        if (!isOld) Count++;
+        holders = new Holders(holders.Readers + readers, holders.Writers + writers, isOld ? holders.SinceEntry : _entry);
+        if (holders is { Readers: 0, Writers: 0 }) _released.Add((family, key));
+        if (holders.Writers > 0) _written?[(int)family].Set(key.Span, []);
+        else _written?[(int)family].Remove(key.Span);
     }
 
     private Holders? Find(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        _families![(int)family].TryGet(key, out byte[]? bytes) ? MemoryMarshal.Read<Holders>(bytes) : null;
+        _families![(int)family].GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Holders holders)
+            ? holders
+            : null;
+
+    private static OrderedMap SortWritten(Dictionary<ReadOnlyMemory<byte>, Holders> locks)
+    {
+        var written = new OrderedMap();
+        foreach ((ReadOnlyMemory<byte> key, Holders holders) in locks)
+            if (holders.Writers > 0) written.Set(key.Span, []);
+        return written;
+    }
 
     private readonly record struct Holders(int Readers, int Writers, long SinceEntry)
     {
