@@ -1,21 +1,9 @@
-using System.Net;
-using Orleans.Raft.Server;
-
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Ports that stay free while a test is not using them: the system does not hand them out by itself.</summary>
 internal static class ReservedPorts
 {
-    private static int s_last = Random.Shared.Next(16000, 21000);
-
-    public static int Next()
-    {
-        while (true)
-        {
-            int port = Interlocked.Increment(ref s_last);
-            if (LocalMachine.WhyNotFree(new IPEndPoint(IPAddress.Loopback, port)) is null) return port;
-        }
-    }
+    public static int Next() => FreePort();
 
     public static int[] Next(int count) => [.. Enumerable.Range(0, count).Select(_ => Next())];
 

@@ -105,7 +105,8 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void A_received_snapshot_stays_readable_beside_an_own_one_of_the_same_entry(bool isOwnFirst, bool inOneFlush)
+    public async Task A_received_snapshot_stays_readable_beside_an_own_one_of_the_same_entry(
+        bool isOwnFirst, bool inOneFlush)
     {
         _machine.Open();
         MachineReplica replica = _machine.OpenReplica(G1);
@@ -121,7 +122,8 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
         else recording = replica.Storage.RecordSnapshotAsync(own).AsTask();
         _machine.ReleaseFlushes();
         _machine.Settle();
-        Assert.True(recording!.IsCompletedSuccessfully);
+        // The call began outside the machine's scheduler, so it ends on the thread pool.
+        await recording!.WaitAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(replica.Number, replica.Observer.Durable);
 
         _machine.Reopen(CrashLoss.Nothing); // What was removed stays removed.
