@@ -159,7 +159,7 @@ public sealed class ExpiryTests
         Assert.InRange(cluster.Run(() => client.ReadAsync("a"))!.TimeLeft!.Value, Seconds(390), Seconds(460));
     }
 
-    private static void RequireAll(StoreCluster cluster, Running<bool>[] leases)
+    internal static void RequireAll(StoreCluster cluster, Running<bool>[] leases)
     {
         cluster.RunUntil(() => leases.All(lease => lease.HasEnded), Seconds(60), "all readers have ended");
         Assert.All(leases, lease => Assert.True(lease.Result));

@@ -1,0 +1,80 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue.Tests.Ranges;
+using Orleans.Raft.Testing;
+using Xunit;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests.Deadlines;
+
+/// <summary>No row expires early, although the time in a group's log lags behind its replicas' clocks.</summary>
+public sealed class EarlyExpiryTests
+{
+    /// <param name="delay">Seconds before the merge. They vary, because the time is logged once a second.</param>
+    [Theory]
+    [InlineData(0.2)]
+    [InlineData(0.5)]
+    [InlineData(0.8)]
+    public void A_row_keeps_its_time_when_it_is_merged_into_a_group_without_sessions(double delay)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Limits = new StoreLimits { SessionTimeoutMilliseconds = 20_000 },
+            Replica = new ReplicaOptions { SilenceAfter = Seconds(60) },
+        });
+        GroupId source = SplitClusterTests.Second;
+        Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(cluster, First, "m", source).Status);
+        cluster.Run(() => cluster.CreateClient().PutAsync("a", "1", Seconds(600)));
+        cluster.RunFor(Seconds(25));
+
+        Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, cluster.CreateClient(), "z", Seconds(10)));
+        cluster.RunFor(Seconds(delay));
+        Assert.Equal(0, cluster.ReplicaOn(cluster.Leader()).State.SessionCount);
+        Assert.Equal(MergeOutcome.Taken, cluster.Run(new MergeDrive(cluster, new MergeId(1), source, First).RunAsync));
+
+        ExpiryTests.RequireAll(cluster, [lease]);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_row_of_a_restarted_leader_keeps_its_time_under_a_successor_that_measured_more(ulong seed)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Seed = seed });
+        KvClient client = cluster.CreateClient();
+        cluster.Run(() => client.PutAsync("a", "1", Seconds(600)));
+        // The silent group logs its time once a minute, so the restart loses 40 seconds.
+        cluster.RunFor(Seconds(100));
+        NodeName restarted = RestartAndElectLeader(cluster);
+
+        // The followers receive the row and its leader's time, but apply them only under the next leader.
+        cluster.Network.Filter = (_, to, _) => to != restarted;
+        Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
+        cluster.RunFor(Seconds(0.3));
+        cluster.CrashNode(restarted);
+
+        ExpiryTests.RequireAll(cluster, [lease]);
+    }
+
+    /// <summary>Restarts the leader, and returns as soon as it serves again. No other replica leads meanwhile.</summary>
+    private static NodeName RestartAndElectLeader(StoreCluster cluster)
+    {
+        NodeName leader = cluster.Leader();
+        Term before = cluster.ReplicaOn(leader).Core.Term;
+        cluster.Network.Filter = (from, _, frame) => from == leader || !AsksForVotes(frame.Span);
+        cluster.CrashNode(leader);
+        cluster.StartNode(leader);
+        cluster.RunUntil(() => cluster.Nodes.GetValueOrDefault(leader)?.Find(First)?.State.LastApplied.Term > before,
+            Seconds(20), "the restarted node leads again");
+        Assert.Equal(leader, cluster.Leader());
+        return leader;
+    }
+
+    private static bool AsksForVotes(ReadOnlySpan<byte> frame)
+    {
+        if (FrameReader.TryOpen(frame, out _, out FrameReader reader) != FrameStatus.Ok) return false;
+        while (reader.TryReadNext(out _, out RaftMessage? message, out _))
+            if (message is PreVote or RequestVote) return true;
+        return false;
+    }
+}
