@@ -110,8 +110,11 @@ internal abstract class SuiteClient(int number, KvClient store, Random random, S
 
         protected override async Task ReadAsync()
         {
-            Assert.Equal(_values.Select((value, i) => KeyValuePair.Create(Key(i), value)),
-                await History.ScanAsync(Number, Store, Key(0), Key(_values.Count)));
+            var written = _values.Select((value, i) => (Key(i), value));
+            var found = (await History.ScanAsync(Number, Store, Key(0), Key(_values.Count)))
+                .ConvertAll(row => (row.Key, row.Value));
+            // Assert.Equal is slow, so it only describes a difference.
+            if (!written.SequenceEqual(found)) Assert.Equal(written, found);
             Reads++;
         }
 

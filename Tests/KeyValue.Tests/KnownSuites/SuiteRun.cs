@@ -81,7 +81,7 @@ internal sealed class SuiteRun
     {
         bool stop = false;
         // Keep the total request rate the same for any number of clients.
-        TimeSpan pause = TimeSpan.FromMilliseconds(Math.Max(40, 8 * _clients.Length));
+        TimeSpan pause = TimeSpan.FromMilliseconds(Math.Max(40, 16 * _clients.Length));
         Running<bool>[] clients =
             [.. _clients.Select(client => _cluster.Begin(() => client.RunAsync(_cluster.Time, pause, () => stop)))];
         for (TimeSpan end = _cluster.Time.Now + _options.Round; _cluster.Time.Now < end;)

@@ -79,7 +79,7 @@ internal sealed class AppendLoad
                     break;
             }
             Answered++;
-            await Task.Delay(TimeSpan.FromMilliseconds(random.Next(20)), _cluster.Time);
+            await Task.Delay(TimeSpan.FromMilliseconds(random.Next(60)), _cluster.Time);
         }
     }
 

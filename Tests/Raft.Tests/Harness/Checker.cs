@@ -43,26 +43,26 @@ internal sealed class Checker
         switch (sent.Message)
         {
             case RequestVote:
-                Assert.True(disk.Term == term && disk.VotedFor == replica.Id,
+                Check.That(disk.Term == term && disk.VotedFor == replica.Id,
                     $"{replica.Id} asks for votes in {term}; durable is {disk}");
                 RecordVote(replica.Id, term, replica.Id);
                 break;
             case RequestVoteReply { Granted: true }:
-                Assert.True(disk.Term == term && disk.VotedFor == sent.To,
+                Check.That(disk.Term == term && disk.VotedFor == sent.To,
                     $"{replica.Id} votes for {sent.To} in {term}; durable is {disk}");
                 RecordVote(replica.Id, term, sent.To);
                 break;
             case AppendEntriesReply reply:
-                Assert.True(disk.Term == term, $"{replica.Id} acknowledges in {term}; durable is {disk}");
-                Assert.True(replica.Disk.LastIndex >= reply.MatchIndex,
+                Check.That(disk.Term == term, $"{replica.Id} acknowledges in {term}; durable is {disk}");
+                Check.That(replica.Disk.LastIndex >= reply.MatchIndex,
                     $"{replica.Id} acknowledges {reply.MatchIndex}; durable is {replica.Disk.LastIndex}");
                 CheckDiskAgrees(replica, reply.MatchIndex);
                 break;
             case HeartbeatReply or AppendEntriesRejection:
-                Assert.True(disk.Term == term, $"{replica.Id} sends {sent.Message}; durable is {disk}");
+                Check.That(disk.Term == term, $"{replica.Id} sends {sent.Message}; durable is {disk}");
                 break;
             case AppendEntries or Heartbeat or TimeoutNow:
-                Assert.True(disk.Term == term && disk.VotedFor == replica.Id,
+                Check.That(disk.Term == term && disk.VotedFor == replica.Id,
                     $"{replica.Id} leads {term}; durable is {disk}");
                 break;
         }
@@ -76,7 +76,7 @@ internal sealed class Checker
             _hasConfigurations |= entry.Kind == EntryKind.Configuration;
             if (_entries.TryAdd(entry.Id, (before, entry))) continue;
             (Term Before, LogEntry Entry) known = _entries[entry.Id];
-            Assert.True(known.Before == before && Same(known.Entry, entry),
+            Check.That(known.Before == before && Same(known.Entry, entry),
                 $"log matching: {replica.Id} has {entry} after {before}, another {known}");
         }
     }
@@ -84,7 +84,7 @@ internal sealed class Checker
     public void Applies(Replica replica, LogEntry entry)
     {
         LogEntry committed = _committed[entry.Index];
-        Assert.True(Same(committed, entry), $"{replica.Id} applies {entry}; {committed} was committed");
+        Check.That(Same(committed, entry), $"{replica.Id} applies {entry}; {committed} was committed");
     }
 
     public void Observe(Replica replica, TimeSpan now)
@@ -92,11 +92,11 @@ internal sealed class Checker
         RaftNode node = replica.Node;
         (RaftNode before, Term term, LogIndex commit) = _seen[replica.Id];
         Assert.Same(before, node);
-        Assert.True(node.Term >= term, $"{replica.Id} went from {term} to {node.Term}");
-        Assert.True(node.CommitIndex >= commit, $"{replica.Id} went from commit {commit} to {node.CommitIndex}");
+        Check.That(node.Term >= term, $"{replica.Id} went from {term} to {node.Term}");
+        Check.That(node.CommitIndex >= commit, $"{replica.Id} went from commit {commit} to {node.CommitIndex}");
         Assert.True(node.LastApplied <= node.CommitIndex && node.CommitIndex <= node.LastEntry.Index);
         CheckDiskAgrees(replica, LogIndex.Min(node.DurableIndex, replica.Disk.LastIndex));
-        Assert.True(node.DurableIndex <= replica.Disk.LastIndex,
+        Check.That(node.DurableIndex <= replica.Disk.LastIndex,
             $"{replica.Id} takes {node.DurableIndex} as durable; {replica.Disk.LastIndex} is");
         LogIndex first = LogIndex.Max(commit.Next(), node.FirstKept);
         Configuration by = node.Configuration;
@@ -117,7 +117,7 @@ internal sealed class Checker
     {
         RaftNode node = replica.Node;
         if (_leaders.TryAdd(node.Term, replica.Id)) CheckLeaderCompleteness(node);
-        Assert.True(_leaders[node.Term] == replica.Id,
+        Check.That(_leaders[node.Term] == replica.Id,
             $"{node.Term} has leaders {_leaders[node.Term]} and {replica.Id}");
     }
 
@@ -126,15 +126,15 @@ internal sealed class Checker
         if (node.Term < _newestLeaderTerm) return;
         _newestLeaderTerm = node.Term;
         EntryId last = _lastCommitted;
-        Assert.True(node.LastEntry.Index >= last.Index, $"{node.Id} leads {node.Term} without {last}");
+        Check.That(node.LastEntry.Index >= last.Index, $"{node.Id} leads {node.Term} without {last}");
         if (!node.Log.TryTermAt(last.Index, out Term term)) return;
-        Assert.True(term == last.Term, $"{node.Id} leads {node.Term} with an entry of {term} instead of {last}");
+        Check.That(term == last.Term, $"{node.Id} leads {node.Term} with an entry of {term} instead of {last}");
     }
 
     // With a lease nobody else may lead a later term, and nothing may be committed that the lease holder does not know.
     private void CheckLease(Replica replica)
     {
-        Assert.True(_newestLeaderTerm == replica.Node.Term,
+        Check.That(_newestLeaderTerm == replica.Node.Term,
             $"{replica.Id} has a lease in {replica.Node.Term}; {_newestLeaderTerm} has a leader");
         Assert.True(replica.Node.CommitIndex.Value >= _lastCommitted.Index.Value);
     }
@@ -144,7 +144,7 @@ internal sealed class Checker
     {
         if (_committed.TryGetValue(entry.Index, out LogEntry known))
         {
-            Assert.True(Same(known, entry), $"{id} committed {entry}, another {known}");
+            Check.That(Same(known, entry), $"{id} committed {entry}, another {known}");
             return;
         }
 
@@ -164,7 +164,7 @@ internal sealed class Checker
         ReplicaId id, LogEntry entry, IReadOnlyList<Member> voters, HashSet<ReplicaId> holders)
     {
         int count = voters.Count(voter => holders.Contains(voter.Id));
-        Assert.True(2 * count > voters.Count, $"{id} committed {entry}, durable on {count} of {voters.Count}");
+        Check.That(2 * count > voters.Count, $"{id} committed {entry}, durable on {count} of {voters.Count}");
     }
 
     // Raft §6: the latest in the log is in force, and what was never committed is undone with its entry.
@@ -176,21 +176,21 @@ internal sealed class Checker
         while (index >= node.FirstKept && node.Log[index].Kind != EntryKind.Configuration) index = index.Previous();
         if (index < node.FirstKept) return;
         Configuration latest = Replica.Decoded(node.Log[index]);
-        Assert.True(node.Configuration.Equals(latest),
+        Check.That(node.Configuration.Equals(latest),
             $"{replica.Id} goes by {node.Configuration}; its log ends with {latest} at {index}");
     }
 
     private void RecordVote(ReplicaId voter, Term term, ReplicaId candidate)
     {
         _votes.TryAdd((voter, term), candidate);
-        Assert.True(_votes[(voter, term)] == candidate,
+        Check.That(_votes[(voter, term)] == candidate,
             $"{voter} voted in {term} for {_votes[(voter, term)]} and {candidate}");
     }
 
     private static void CheckDiskAgrees(Replica replica, LogIndex upTo)
     {
         if (!replica.Node.Log.TryTermAt(upTo, out Term term) || replica.Disk.TermAt(upTo) is not { } durable) return;
-        Assert.True(durable == term, $"{replica.Id} takes {upTo} as durable with {term}; the disk has {durable}");
+        Check.That(durable == term, $"{replica.Id} takes {upTo} as durable with {term}; the disk has {durable}");
     }
 
     private static bool Same(LogEntry left, LogEntry right) =>

@@ -215,7 +215,7 @@ internal sealed class Replica
         }
 
         if (!write.Entries.IsEmpty) _logEndOnDisk = write.Entries.Span[^1].Index;
-        Assert.True(write.HardState is null || write.HardState.Value.Commit <= _logEndOnDisk,
+        Check.That(write.HardState is null || write.HardState.Value.Commit <= _logEndOnDisk,
             $"{write} after a log that ends at {_logEndOnDisk}");
         _checker.Writes(this, write);
         _writes.Enqueue(write);

@@ -63,7 +63,7 @@ internal sealed class TestDisk
 
         foreach (LogEntry entry in write.Entries.Span)
         {
-            Assert.True(entry.Index > Snapshot.Index && entry.Index <= LastIndex.Next(),
+            Check.That(entry.Index > Snapshot.Index && entry.Index <= LastIndex.Next(),
                 $"{entry} leaves a gap after {LastIndex}");
             _entries.RemoveRange((int)(entry.Index - Snapshot.Index) - 1, (int)(LastIndex.Next() - entry.Index));
             _entries.Add(entry);
@@ -71,13 +71,13 @@ internal sealed class TestDisk
 
         if (write.HardState is { } state)
         {
-            Assert.True(state.Term > HardState.Term || (state.Term == HardState.Term
+            Check.That(state.Term > HardState.Term || (state.Term == HardState.Term
                 && (state.VotedFor == HardState.VotedFor || HardState.VotedFor.IsNone)), $"{state} after {HardState}");
-            Assert.True(state.Commit >= HardState.Commit, $"{state} after {HardState}");
+            Check.That(state.Commit >= HardState.Commit, $"{state} after {HardState}");
             HardState = state;
         }
 
-        Assert.True(HardState.Commit <= LastIndex, $"{HardState} on a log that ends at {LastIndex}");
+        Check.That(HardState.Commit <= LastIndex, $"{HardState} on a log that ends at {LastIndex}");
     }
 
     public void RecordSnapshot(EntryId snapshot, Configuration configuration)

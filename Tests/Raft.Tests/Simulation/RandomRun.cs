@@ -192,15 +192,15 @@ internal sealed class RandomRun
         {
             foreach (ReadReady read in replica.ReadsReady)
             {
-                Assert.True(_readFloors.Remove((replica.Id, read.RequestId), out LogIndex floor),
+                Check.That(_readFloors.Remove((replica.Id, read.RequestId), out LogIndex floor),
                     $"{replica.Id} answered {read} twice");
-                Assert.True(read.Index >= floor,
+                Check.That(read.Index >= floor,
                     $"{replica.Id} reads at {read.Index}; {floor} was committed when the read began");
                 Reads++;
             }
 
             foreach (ulong failed in replica.ReadsFailed)
-                Assert.True(_readFloors.Remove((replica.Id, failed)), $"{failed} failed twice");
+                Check.That(_readFloors.Remove((replica.Id, failed)), $"{failed} failed twice");
             replica.ReadsReady.Clear();
             replica.ReadsFailed.Clear();
         }
@@ -342,12 +342,12 @@ internal sealed class RandomRun
         EntryId last = _cluster.Propose(leader, "the end");
         _cluster.Run(4);
         Configuration group = leader.Node.Configuration;
-        Assert.True(leader.Node.IsConfigurationCommitted && !group.IsJoint, $"{group} is still under way");
+        Check.That(leader.Node.IsConfigurationCommitted && !group.IsJoint, $"{group} is still under way");
         foreach (Replica replica in _cluster.Replicas)
         {
             if (!group.TryFind(replica.Id, out _)) continue;
             Assert.Equal(group, replica.Node.Configuration);
-            Assert.True(replica.Node.CommitIndex >= last.Index && replica.Node.LastApplied >= last.Index,
+            Check.That(replica.Node.CommitIndex >= last.Index && replica.Node.LastApplied >= last.Index,
                 $"{replica.Id} is at {replica.Node.CommitIndex}; {last} was proposed");
             Assert.Equal(leader.Node.LastEntry, replica.Node.LastEntry);
         }
