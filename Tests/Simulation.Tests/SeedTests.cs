@@ -1,26 +1,29 @@
 using Orleans.Raft.Simulator;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 
 namespace Orleans.Raft.Simulation.Tests;
 
 /// <summary>The real store in virtual time under all faults, always the same seeds.</summary>
 public class FixedSeedTests(ITestOutputHelper output)
 {
-    private const int Seeds = 16;
+    private const int FewestSeeds = 16;
+    private const int MostSeeds = 100;
+    private const int FewestWritesPerSecond = 50;
 
-    /// <summary>Uses the defaults of the command line, on disks and on databases.</summary>
+    /// <summary>The fresh seeds run for the full minute.</summary>
+    private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
+
+    /// <summary>Runs seeds, on disks and on databases, until every fault, situation and call has occurred.</summary>
     [Fact]
     public void No_violation_with_five_nodes_and_four_groups_and_every_kind_of_fault()
     {
-        var printed = new StringWriter();
-        bool isOk = new SimulationRun(new SimulationOptions(), isVerbose: false, printed)
-            .Run(firstSeed: 1, Seeds, limit: null);
-        Assert.True(isOk, printed.ToString());
-        foreach (FaultKind kind in Enum.GetValues<FaultKind>())
-            Assert.Contains($" {FaultSchedule.NameOf(kind)} ", printed.ToString());
-        foreach (string situation in Situations.All) Assert.Matches($" {situation} [1-9]", printed.ToString());
-        Assert.DoesNotMatch("transactions: .* 0", printed.ToString());
-        output.WriteLine($"time of {printed.ToString().Trim().Split('\n')[^1]}");
+        List<SimulationResult> runs = [];
+        while (runs.Count < FewestSeeds || (runs.Count < MostSeeds && Unseen(runs).Any()))
+            runs.Add(SeedRun.RequireOk(Short with { Seed = (ulong)runs.Count + 1 }, output));
+        Assert.Empty(Unseen(runs));
+        Assert.InRange(runs.Average(run => run.WritesAcknowledged) / Short.Duration.TotalSeconds,
+            FewestWritesPerSecond, double.MaxValue);
     }
 
     /// <summary>Like the last test of MIT lab 3A: seven servers, random keys, restarts, partitions, lost
@@ -29,7 +32,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(101)]
     [InlineData(102)]
     public void No_violation_with_seven_nodes_and_groups(ulong seed) =>
-        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Nodes = 7, Groups = 7 }, output);
+        SeedRun.RequireOk(Short with { Seed = seed, Nodes = 7, Groups = 7 }, output);
 
     /// <summary>Every replica of the group is hit by every fault.</summary>
     [Theory]
@@ -37,7 +40,13 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(202)]
     [InlineData(203)]
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
-        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Nodes = 3, Groups = 1 }, output);
+        SeedRun.RequireOk(Short with { Seed = seed, Nodes = 3, Groups = 1 }, output);
+
+    private static IEnumerable<string> Unseen(List<SimulationResult> runs) => FaultSchedule.Names.Keys
+        .Concat(Situations.All).Concat(runs[0].TransactionWork.Keys)
+        .Except(runs.SelectMany(run => run.Faults.Keys).Select(FaultSchedule.NameOf))
+        .Except(runs.SelectMany(run => run.TransactionWork.Concat(run.Situations))
+            .Where(count => count.Value > 0).Select(count => count.Key));
 }
 
 /// <summary>Runs random seeds. A failure prints the command that repeats it.</summary>
@@ -60,12 +69,12 @@ internal static class SeedRun
 {
     private const int ShrinkingRuns = 20;
 
-    public static void RequireOk(SimulationOptions options, ITestOutputHelper output)
+    public static SimulationResult RequireOk(SimulationOptions options, ITestOutputHelper output)
     {
         SimulationResult result = Simulator.Simulation.Run(options);
         output.WriteLine(result.ToString());
-        if (result.IsOk) return;
+        if (result.IsOk) return result;
         SimulationResult shrunk = result.Violations.Count > 0 ? Shrinker.Shrink(result, ShrinkingRuns) : result;
-        Assert.Fail($"{result}\n{SimulationRun.Describe(shrunk, result)}");
+        throw FailException.ForFailure($"{result}\n{SimulationRun.Describe(shrunk, result)}");
     }
 }

@@ -41,11 +41,12 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         : SimulatedStorage.Disks;
 
     /// <summary>The run with the lowest seed that finds a violation; null if none does.</summary>
-    public static SimulationResult? Find(SimulationOptions options, ulong firstSeed, int seeds)
+    /// <param name="workers">How many seeds run at a time; null: one per processor.</param>
+    public static SimulationResult? Find(SimulationOptions options, ulong firstSeed, int seeds, int? workers = null)
     {
         SimulationResult? first = null;
         var gate = new Lock();
-        SeedWorkers.Run(firstSeed, Environment.ProcessorCount, number =>
+        SeedWorkers.Run(firstSeed, workers ?? Environment.ProcessorCount, number =>
         {
             lock (gate)
             {

@@ -19,6 +19,9 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     /// </summary>
     private const int Seeds = 28;
 
+    /// <summary>Short runs come first: most bugs strike early, but many are noticed only at the end of a run.</summary>
+    private const int ShortSeeds = 4;
+
     public static TheoryData<string> OftenFound =>
     [
         .. File.ReadLines(Path.Combine(ProgramFiles.Repository!, "Tests/Simulation.Tests/Mutations/README.md"))
@@ -36,7 +39,9 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     public void The_simulator_finds(string bug)
     {
         var options = new SimulationOptions { Bug = Enum.Parse<FaultPoint>(bug), Storage = SimulatedStorage.Disks };
-        SimulationResult? found = BugHunt.Find(options, firstSeed: 1, Seeds);
+        SimulationResult? found =
+            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(15) }, firstSeed: 1, ShortSeeds, workers: 1)
+            ?? BugHunt.Find(options, firstSeed: 1, Seeds, workers: 1);
         Assert.True(found is not null, $"{bug} was not found by seeds 1 to {Seeds}. Look with: "
             + $"dotnet run --project Tests/Simulator -c Release -- --bug {bug} --storage disks --seeds 200");
         output.WriteLine($"seed {found.Options.Seed} finds {bug}: {found.Violations[0].Split('\n')[0]}");
