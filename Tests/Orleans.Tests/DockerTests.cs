@@ -85,7 +85,7 @@ public sealed partial class DockerTests : IDisposable
         {
             string folder = Path.Combine(published, Path.GetFileName(publish.Groups[2].Value));
             await RunAsync("dotnet", ["publish", publish.Groups[1].Value, "-c", Configuration(), "--no-build", "-v",
-                "quiet", "-nodeReuse:false", "-o", folder], s_root);
+                "quiet", "-m:1", "-o", folder], s_root);
         }
         Directory.CreateDirectory(data);
         MakeOrdinary(data);

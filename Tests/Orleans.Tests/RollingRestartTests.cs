@@ -46,28 +46,24 @@ public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelpe
         // These keys belong to two groups.
         var options = HistoryLoadOptions.For(await client.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
         var load = new HistoryLoad(client.Store, options);
-        var end = new TaskCompletionSource();
-        Task running = load.RunAsync(1_000, end.Task);
-        try
+        await load.RunWhileAsync(1_000, async answeredAsync =>
         {
             for (int silo = 0; silo < SiloCluster.Count; silo++)
             {
-                await load.AnsweredAsync(load.Answered + 500);
+                await answeredAsync(250);
                 long start = Stopwatch.GetTimestamp();
-                Assert.Equal(0, await silos.TerminateAsync(silo));
+                Task<int> stopping = silos.TerminateAsync(silo);
+                // The load stays at full speed while the silo hands over its work.
+                while (!stopping.IsCompleted) await answeredAsync(10);
+                Assert.Equal(0, await stopping);
                 TimeSpan stopped = Stopwatch.GetElapsedTime(start);
                 silos.StartMissing();
                 await silos.ReadyAsync();
                 output.WriteLine($"time {SiloCluster.NameOf(silo)} by {name}: stopped in {stopped.TotalMilliseconds:F0} ms, "
                     + $"ready {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F0} ms after the signal");
             }
-            await load.AnsweredAsync(load.Answered + 500);
-        }
-        finally
-        {
-            end.SetResult();
-        }
-        await running;
+            await answeredAsync(250);
+        });
 
         output.WriteLine($"time {load.Judge("rolling")}");
         IReadOnlyList<HistoryEntry> entries = load.History.Entries();

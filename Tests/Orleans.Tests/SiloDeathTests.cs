@@ -49,37 +49,37 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
         string[] keys = ["!probe", "Aprobe", "Zprobe", "zprobe"];
         GroupProbe[] writers = [.. keys.Select((key, i) => ProbeOf(100 + i, key, writes: true))];
         using var stop = new CancellationTokenSource();
-        var end = new TaskCompletionSource();
-        Task running = Task.WhenAll(
-            [load.RunAsync(1_000, end.Task), .. writers.Select(writer => writer.RunAsync(stop.Token))]);
+        Task running = Task.WhenAll(writers.Select(writer => writer.RunAsync(stop.Token)));
         try
         {
-            // The first silo also keeps the table of slots.
-            foreach (int victim in (int[])[0, SiloCluster.Count - 1])
-            {
-                await RaftTestCluster.WaitAsync("each silo has a slot, and all replicas live", async () =>
-                    await AreEvenAsync() && AreAllLive(await client.Administration.GetStatusAsync(), []));
-                await ReachedAsync(load.Answered + 500);
-                string times = await KillAsync(silos, victim, client.Administration, writers, holdersAsync);
-                output.WriteLine($"time SIGKILL of {SiloCluster.NameOf(victim)}, replicas on {name}: {times}");
-                await ReachedAsync(load.Answered + 500);
-                silos.StartMissing();
-                await silos.ReadyAsync();
-            }
+            await load.RunWhileAsync(1_000, KillInTurnAsync);
         }
         finally
         {
-            end.SetResult();
             await stop.CancelAsync();
         }
         await running;
         foreach (string key in keys) Assert.Null(await ProbeOf(200, key, writes: false).CallAsync());
         output.WriteLine($"time {load.Judge($"killed-{name.Replace(' ', '-')}")}");
 
+        async Task KillInTurnAsync(Func<int, Task> answeredAsync)
+        {
+            // The first silo also keeps the table of slots.
+            foreach (int victim in (int[])[0, SiloCluster.Count - 1])
+            {
+                await RaftTestCluster.WaitAsync("each silo has a slot, and all replicas live", async () =>
+                    await AreEvenAsync() && AreAllLive(await client.Administration.GetStatusAsync(), []));
+                await answeredAsync(250);
+                string times = await KillAsync(silos, victim, client.Administration, writers, holdersAsync);
+                output.WriteLine($"time SIGKILL of {SiloCluster.NameOf(victim)}, replicas on {name}: {times}");
+                await answeredAsync(250);
+                silos.StartMissing();
+                await silos.ReadyAsync();
+            }
+        }
+
         GroupProbe ProbeOf(int number, string key, bool writes) =>
             new(client.Store, load.History, number, key, writes);
-
-        async Task ReachedAsync(int count) => await await Task.WhenAny(load.AnsweredAsync(count), running);
 
         async Task<bool> AreEvenAsync() => holdersAsync is null
             || (await holdersAsync()).Values.Distinct().Count() == SiloCluster.Count;

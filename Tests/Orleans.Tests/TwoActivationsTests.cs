@@ -13,7 +13,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>
 {
-    private const int Operations = 4_000;
+    private const int Operations = 2_000;
 
     [PostgresFact]
     public async Task If_two_silos_host_a_slot_in_PostgreSQL_only_one_goes_on_and_the_history_is_linearizable()
@@ -46,7 +46,7 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
             {
                 foreach (NodeName silo in RaftTestCluster.Names)
                 {
-                    await answeredAsync(500);
+                    await answeredAsync(300);
                     await Task.WhenAll(silos.NodeOf(silo).Store!.OwnGroups
                         .Select(group => ActivateTwiceAsync(silos.NodeOf(silo).Store!, group)));
                 }

@@ -5,6 +5,8 @@ namespace Orleans.Raft.Processes;
 /// <summary>One silo as a child process.</summary>
 public sealed class SiloProcess : IDisposable
 {
+    private const int QuotedLines = 10;
+
     private static readonly TimeSpan EndDeadline = TimeSpan.FromMinutes(3);
 
     private readonly Process _process;
@@ -35,13 +37,20 @@ public sealed class SiloProcess : IDisposable
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         process.OutputDataReceived += (_, line) =>
         {
-            if (line.Data is null) ready.TrySetException(new InvalidOperationException($"{name} ended before it was "
-                + $"ready; see {logFile}."));
-            else if (line.Data.StartsWith($"ready {name}", StringComparison.Ordinal)) ready.TrySetResult();
+            if (line.Data?.StartsWith($"ready {name}", StringComparison.Ordinal) == true) ready.TrySetResult();
         };
+        var lastLines = new Queue<string>();
         process.ErrorDataReceived += (_, line) =>
         {
-            if (line.Data is not null) File.AppendAllText(logFile, line.Data + Environment.NewLine);
+            if (line.Data is null)
+            {
+                ready.TrySetException(new InvalidOperationException(
+                    $"{name} ended before it was ready. The end of {logFile}:\n{string.Join('\n', lastLines)}"));
+                return;
+            }
+            File.AppendAllText(logFile, line.Data + Environment.NewLine);
+            lastLines.Enqueue(line.Data);
+            if (lastLines.Count > QuotedLines) lastLines.Dequeue();
         };
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();

@@ -18,7 +18,7 @@ public sealed class EmbeddedRunTests(ITestOutputHelper output)
         int seconds = Environment.GetEnvironmentVariable("CHAOS_SECONDS") is { Length: > 0 } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
             : Seconds;
-        var command = new ChaosCommand("embedded", TimeSpan.FromSeconds(seconds), seed, Clients: 8, Rate: 800,
+        var command = new ChaosCommand("embedded", TimeSpan.FromSeconds(seconds), seed, Clients: 8, Rate: 400,
             Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);

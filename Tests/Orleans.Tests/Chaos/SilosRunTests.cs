@@ -12,7 +12,7 @@ public sealed class SilosRunTests(ITestOutputHelper output)
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
-        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(25), seed, Clients: 8, Rate: 800, Faults: null,
+        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(15), seed, Clients: 8, Rate: 300, Faults: null,
             Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);

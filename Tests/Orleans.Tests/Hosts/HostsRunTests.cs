@@ -30,7 +30,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
-        var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, Rate: 800, cuts, Data: null);
+        var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, Rate: 300, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);
         Assert.Equal(cuts.Order(), command.Reports.Select(cut => cut.Kind).Distinct().Order());

@@ -10,6 +10,9 @@ namespace Orleans.Raft.Histories;
 /// <param name="client">Its number in the history.</param>
 public sealed class GroupProbe(IKeyValueStore store, History history, int client, string key, bool writes)
 {
+    /// <summary>Pauses between two calls while nobody waits for an answer. Otherwise there is one.</summary>
+    private const int IdlePauses = 10;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();
@@ -19,10 +22,12 @@ public sealed class GroupProbe(IKeyValueStore store, History history, int client
     /// <summary>Goes on until it is told to stop.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested)
+        for (long pauses = 0; !stop.IsCancellationRequested; pauses++)
         {
             long invoked = Stopwatch.GetTimestamp();
-            if (await CallAsync() is null) Note(invoked);
+            bool isDue;
+            lock (_lock) isDue = _awaited.Count > 0 || pauses % IdlePauses == 0;
+            if (isDue && await CallAsync() is null) Note(invoked);
             await Task.Delay(Pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

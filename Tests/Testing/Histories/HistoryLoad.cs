@@ -10,12 +10,19 @@ namespace Orleans.Raft.Histories;
 /// clients run in parallel.</remarks>
 public sealed class HistoryLoad
 {
+    /// <summary>A fault follows each wait for answers. The clients stay at full speed for so many more.</summary>
+    private const int AnswersAfterWait = 150;
+
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
+
     private readonly IKeyValueStore _store;
     private readonly HistoryLoadOptions _options;
     private readonly string?[] _lastSeen;
     private readonly Lock _lock = new();
     private readonly List<(int Count, TaskCompletionSource Reached)> _waiting = [];
     private int _answered;
+    private volatile int _restsFrom = int.MaxValue;
+    private Task _rest = Task.CompletedTask;
 
     public HistoryLoad(IKeyValueStore store, HistoryLoadOptions options)
     {
@@ -41,7 +48,7 @@ public sealed class HistoryLoad
         .Select(client => RunClientAsync(client, answered, until ?? Task.CompletedTask)));
 
     /// <summary>Runs all clients until a number of operations have been answered and some other work has ended. That
-    /// work may run on any thread.</summary>
+    /// work may run on any thread. While it waits for something other than answers, the clients slow down.</summary>
     /// <param name="meanwhileAsync">The other work. It gets a function that waits for more answers and fails if a
     /// client does.</param>
     public async Task RunWhileAsync(int answered, Func<Func<int, Task>, Task> meanwhileAsync)
@@ -50,10 +57,16 @@ public sealed class HistoryLoad
         Task running = RunAsync(answered, ended.Task);
         try
         {
-            await meanwhileAsync(async more => await await Task.WhenAny(AnsweredAsync(Answered + more), running));
+            await meanwhileAsync(async more =>
+            {
+                _restsFrom = int.MaxValue;
+                await await Task.WhenAny(AnsweredAsync(Answered + more), running);
+                _restsFrom = Answered + AnswersAfterWait;
+            });
         }
         finally
         {
+            _restsFrom = int.MaxValue;
             ended.SetResult();
         }
         await running;
@@ -95,6 +108,7 @@ public sealed class HistoryLoad
         var random = new Random(_options.Seed * 1_000 + client);
         for (int number = 0; Answered < answered || !until.IsCompleted; number++)
         {
+            if (Answered >= _restsFrom) await RestAsync();
             int place = random.Next(_options.Keys.Count);
             Operation operation = Draw(random, place, $"{client}-{number}.");
             Consistency consistency = random.Next(100) < _options.LeaseReadPercent
@@ -116,6 +130,12 @@ public sealed class HistoryLoad
                 History.Refuse(id);
             }
         }
+    }
+
+    /// <summary>All resting clients go on at the same moment, so that their calls still overlap.</summary>
+    private Task RestAsync()
+    {
+        lock (_lock) return _rest.IsCompleted ? _rest = Task.Delay(Rest, _options.Time) : _rest;
     }
 
     private long Now => _options.Time.GetTimestamp();

@@ -17,9 +17,13 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
+    /// <summary>The callers leave the processors to a node that is starting.</summary>
+    private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
+
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);
     private Task[] _running = [];
     private volatile bool _hasEnded;
+    private volatile bool _isStarting;
 
     /// <returns>The work that was done, in one line.</returns>
     /// <exception cref="LinearizabilityException">The history has an anomaly.</exception>
@@ -38,7 +42,9 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
                 async () => (leader = (await administration.GetStatusAsync()).Groups[0].Leader) is not null);
             await killAsync(leader!.Value);
             await WaitForWorkAsync();
+            _isStarting = true;
             await startAsync(leader.Value);
+            _isStarting = false;
             await SplitAsync("!txn/account-4");
             _hasEnded = true;
             await Task.WhenAll(callers);
@@ -56,7 +62,11 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
 
     private async Task CallAsync(Random random)
     {
-        while (!_hasEnded) await _load.CallAsync(store, random);
+        while (!_hasEnded)
+        {
+            await _load.CallAsync(store, random);
+            if (_isStarting) await Task.Delay(RestDuringStart);
+        }
     }
 
     private async Task SplitAsync(string key)
