@@ -187,6 +187,7 @@ public sealed partial class EmbeddedCluster
             Logger = _logger,
             ReplicaWanted = group => _ = OpenWantedAsync(name, group),
             IsMeasured = true,
+            NodesOnDisk = _options.OpenStorage is null ? () => _nodes.Count : null,
         }, _ => Task.FromResult(opened.Storage), _network.For(name));
         _nodes[name] = node;
         _network.Attach(node);

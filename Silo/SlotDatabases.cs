@@ -15,6 +15,7 @@ internal sealed class SlotDatabases(IReadOnlyList<Slot> slots)
             Scheduler = context.Scheduler,
             Time = context.Time,
             Logger = context.Logger,
+            QuotaBytes = (long?)Find(name.Value).QuotaMiB << 20,
         });
 
     /// <summary>Creates or upgrades the tables of every slot, and says for each slot what was done.</summary>

@@ -53,6 +53,8 @@ public sealed class DatabaseStorage : INodeStorage
 
     public bool NeedsConfirming => true;
 
+    public TimeSpan SlowestFlush => _journal.Stall.LongestOfLastMinute;
+
     /// <summary>
     /// Opens a slot, and fences every earlier opening of it. The storage owns the database from here on and disposes
     /// it, also if this throws.
@@ -114,6 +116,15 @@ public sealed class DatabaseStorage : INodeStorage
         await _journal.OpenReplicaAsync(group, replica);
 
     public ValueTask RetireReplicaAsync(GroupId group, ReplicaId replica) => _journal.RetireReplicaAsync(group, replica);
+
+    /// <inheritdoc/>
+    /// <remarks>Null without <see cref="DatabaseStorageOptions.QuotaBytes"/>.</remarks>
+    public ValueTask<StorageSpace?> MeasureSpaceAsync()
+    {
+        if (_session.Options.QuotaBytes is not { } quota) return default;
+        long used = _tables.LiveBytes + Replicas.Sum(replica => replica.Snapshot?.LengthBytes ?? 0);
+        return new(new StorageSpace(Math.Max(0, quota - used), quota, LogReserveBytes: 0));
+    }
 
     public ValueTask ConfirmAsync() => _confirmations.ConfirmAsync();
 

@@ -5,19 +5,27 @@ namespace Orleans.Raft.Storage;
 /// <summary>A node's storage in a data directory.</summary>
 public sealed class NodeStorage : INodeStorage
 {
+    // On a small disk, segments shrink so that at least this many fit. The log alone would fill it otherwise.
+    private const int SegmentsPerDisk = 128;
+    private const int SmallSegmentBytes = 64 << 10;
+
     private readonly Journal _journal;
     private readonly WriteAheadLog _log;
     private readonly SnapshotStore _snapshots;
     private readonly ActivityGate _gate;
     private readonly IAsyncDisposable _lock;
+    private readonly IDisk _disk;
+    private readonly int _segmentBytes;
     private IAsyncDisposable? _ownDisk;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _closing;
 
     private NodeStorage(StoreId storeId, Journal journal, WriteAheadLog log, SnapshotStore snapshots,
-        ActivityGate gate, IAsyncDisposable directoryLock)
+        ActivityGate gate, IAsyncDisposable directoryLock, IDisk disk, int segmentBytes)
     {
         StoreId = storeId;
+        _disk = disk;
+        _segmentBytes = segmentBytes;
         _journal = journal;
         _log = log;
         _snapshots = snapshots;
@@ -36,6 +44,8 @@ public sealed class NodeStorage : INodeStorage
     public TimeSpan StalledFor => _journal.Stall.Length;
 
     public ulong? Written => _log.Written;
+
+    public TimeSpan SlowestFlush => _journal.Stall.LongestOfLastMinute;
 
     public StorageStatus Status => new(
         _log.LogBytes, _log.LiveBytes, _snapshots.RecordedCount, StalledFor, Failure);
@@ -76,7 +86,7 @@ public sealed class NodeStorage : INodeStorage
         IAsyncDisposable directoryLock = await DataDirectory.LockAsync(disk);
         try
         {
-            return await OpenLockedAsync(disk, options, directoryLock);
+            return await OpenLockedAsync(disk, await FitToDiskAsync(disk, options), directoryLock);
         }
         catch
         {
@@ -116,6 +126,21 @@ public sealed class NodeStorage : INodeStorage
 
     public ValueTask RewriteFormationAsync(ReadOnlyMemory<byte> formation) => _journal.RewriteFormationAsync(formation);
 
+    public async ValueTask<StorageSpace?> MeasureSpaceAsync()
+    {
+        _gate.Enter();
+        try
+        {
+            // The next segment, the one that is made ahead, and one for the live records of old segments.
+            return await _disk.MeasureSpaceAsync() is { } space
+                ? new StorageSpace(space.FreeBytes, space.TotalBytes, 3L * _segmentBytes) : null;
+        }
+        finally
+        {
+            _gate.Exit();
+        }
+    }
+
     public StoredReplica FindReplica(GroupId group)
     {
         (ReplicaId replica, ReplicaId removed) = _journal.IdentityOf(group);
@@ -145,6 +170,13 @@ public sealed class NodeStorage : INodeStorage
     /// <summary>Writes what is queued, then closes.</summary>
     public ValueTask DisposeAsync() => CloseAsync(drain: true);
 
+    private static async ValueTask<NodeStorageOptions> FitToDiskAsync(IDisk disk, NodeStorageOptions options)
+    {
+        if (await disk.MeasureSpaceAsync() is not { } space) return options;
+        long fitting = Math.Max(1, space.TotalBytes / SegmentsPerDisk / SmallSegmentBytes) * SmallSegmentBytes;
+        return options with { SegmentBytes = (int)Math.Min(options.SegmentBytes, fitting) };
+    }
+
     private static async Task<NodeStorage> OpenLockedAsync(IDisk disk, NodeStorageOptions options,
         IAsyncDisposable directoryLock)
     {
@@ -171,7 +203,7 @@ public sealed class NodeStorage : INodeStorage
             }, recovered.Groups.Values, recovered.Formation);
             options.Logger.Opened(disk.Description, store, recovered.Groups.Count, recovered.Segments.Count,
                 recovered.NextSequence);
-            return new NodeStorage(store, journal, log, snapshots, gate, directoryLock);
+            return new NodeStorage(store, journal, log, snapshots, gate, directoryLock, disk, options.SegmentBytes);
         }
         catch
         {

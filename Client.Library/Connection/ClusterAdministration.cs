@@ -56,10 +56,20 @@ internal sealed class ClusterAdministration(
         return silo.Node is { } node
             ? new NodeView(name,
                 new NodeStatus(name, IsUp: true, node.LogBytes, node.Snapshots, node.MemoryBytes, node.Problem,
-                    silo.Host),
+                    silo.Host) { Health = ToHealth(node) },
                 [.. silo.Peers.Select(p => ToView(name, p))])
             : new NodeView(name, new NodeStatus(name, IsUp: false, 0, 0, 0, Silo: silo.Host));
     }
+
+    private static NodeHealth ToHealth(NodeStatusMessage node) => new(node.Version ?? "")
+    {
+        DiskFreeBytes = node.DiskFreeBytes,
+        DiskReserveBytes = node.DiskReserveBytes,
+        SlowestFlush = node.SlowestFlush,
+        ClockOffset = node.ClockOffset,
+        CertificateEnd = node.CertificateEnd,
+        Notice = node.Notice,
+    };
 
     private static ReplicaView ToView(NodeName node, PeerInfo peer) => new(
         new ReplicaStatus(new GroupId(peer.Group), node, peer.Role, new Term(peer.Term), new LogIndex(peer.Commit),

@@ -56,7 +56,37 @@ public sealed record SiloViewMessage(
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.NodeStatus")]
 public sealed record NodeStatusMessage(
     [property: Id(0)] long LogBytes, [property: Id(1)] int Snapshots, [property: Id(2)] long MemoryBytes,
-    [property: Id(3)] string? Problem);
+    [property: Id(3)] string? Problem)
+{
+    /// <summary>Null from a silo of version 0.1.0, as are the following members; see the store's
+    /// <c>NodeHealth</c>.</summary>
+    /// <remarks>They have no type of their own, because programs of version 0.1.0 must be able to skip them.</remarks>
+    [Id(4)]
+    public string? Version { get; init; }
+
+    [Id(5)]
+    public long? DiskFreeBytes { get; init; }
+
+    [Id(6)]
+    public long? DiskReserveBytes { get; init; }
+
+    [Id(7)]
+    public TimeSpan? SlowestFlush { get; init; }
+
+    /// <summary>The time on the node's clock when it answered.</summary>
+    [Id(8)]
+    public DateTimeOffset? Time { get; init; }
+
+    /// <summary>How far that time was ahead of the clock of the silo that asked.</summary>
+    [Id(9)]
+    public TimeSpan? ClockOffset { get; init; }
+
+    [Id(10)]
+    public DateTimeOffset? CertificateEnd { get; init; }
+
+    [Id(11)]
+    public string? Notice { get; init; }
+}
 
 /// <summary>The status of a replica.</summary>
 /// <param name="Incarnation">Grows each time the replica's storage is opened, for as long as its disk exists.</param>

@@ -18,8 +18,17 @@ internal static class MessageConverter
             : null,
             message.Reason);
 
-    public static NodeStatusMessage ToMessage(NodeStatus status) =>
-        new(status.LogBytes, status.Snapshots, status.MemoryBytes, status.Problem);
+    public static NodeStatusMessage ToMessage(NodeStatus status, OrleansRaftOptions options) =>
+        new(status.LogBytes, status.Snapshots, status.MemoryBytes, status.Problem)
+        {
+            Version = status.Health?.Version,
+            DiskFreeBytes = status.Health?.DiskFreeBytes,
+            DiskReserveBytes = status.Health?.DiskReserveBytes,
+            SlowestFlush = status.Health?.SlowestFlush,
+            Time = TimeProvider.System.GetUtcNow(),
+            CertificateEnd = options.CertificateEnd?.Invoke(),
+            Notice = options.Notice,
+        };
 
     public static PeerInfo ToMessage(Replica replica, int activations)
     {

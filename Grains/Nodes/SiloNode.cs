@@ -112,7 +112,7 @@ public sealed class SiloNode : IAsyncDisposable
         _handOver.BeginAsync(FormedStore, limit, leaves);
 
     internal SiloViewMessage View() => FormedStore is { } store
-        ? new SiloViewMessage(Name.Value, MessageConverter.ToMessage(store.GetStatus()), Peers.DescribeAll(store))
+        ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options), Peers.DescribeAll(store))
         : new SiloViewMessage(Name.Value, null, []);
 
     /// <summary>Whether a stopped replica is the latest of its group here and will not work again in this

@@ -23,9 +23,19 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
 
     private async Task<SiloViewMessage> ViewOfAsync(NodeName node)
     {
+        DateTimeOffset asked = TimeProvider.System.GetUtcNow();
         SiloViewMessage view = nodes.Find(node) is { } here
             ? here.View()
             : await network.GetViewAsync(node) ?? new SiloViewMessage(node.Value, null, []);
+        DateTimeOffset answered = TimeProvider.System.GetUtcNow();
+        if (view.Node is { Time: { } time } status)
+            view = view with { Node = status with { ClockOffset = OffsetOf(time, asked, answered) } };
+        else if (view.Node is { } silent) view = view with { Node = silent with { Version = "0.1.0" } };
         return view with { Host = places.HostOfSlot(node) };
     }
+
+    /// <summary>The node read its clock at some moment between question and answer. Only what lies outside of that
+    /// span is certainly a difference of the clocks.</summary>
+    internal static TimeSpan OffsetOf(DateTimeOffset time, DateTimeOffset asked, DateTimeOffset answered) =>
+        time < asked ? time - asked : time > answered ? time - answered : TimeSpan.Zero;
 }

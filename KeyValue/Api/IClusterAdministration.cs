@@ -74,4 +74,8 @@ public sealed record ReplicaStatus(
 /// is.</param>
 /// <param name="Silo">If the node is a slot, the silo that currently hosts it; otherwise null.</param>
 public sealed record NodeStatus(NodeName Node, bool IsUp, long LogBytes, int Snapshots, long MemoryBytes,
-    string? Problem = null, string? Silo = null);
+    string? Problem = null, string? Silo = null)
+{
+    /// <summary>Null if the node is down.</summary>
+    public NodeHealth? Health { get; init; }
+}

@@ -20,7 +20,16 @@ public sealed class KeyValueArgumentException(string code, string message) : Key
 public sealed class CrossGroupException(string message) : KeyValueException("CrossGroup", message);
 
 /// <summary>The store could not serve the call before its deadline. Nothing was applied.</summary>
-public sealed class UnavailableException(string message) : KeyValueException("Unavailable", message);
+public class UnavailableException : KeyValueException
+{
+    public UnavailableException(string message) : base("Unavailable", message) { }
+
+    private protected UnavailableException(string code, string message) : base(code, message) { }
+}
+
+/// <summary>A node that holds the key has a nearly full disk. Nothing was applied. Reads and deletes still work. Code:
+/// <c>DiskFull</c>.</summary>
+public sealed class DiskFullException(string message) : UnavailableException("DiskFull", message);
 
 /// <summary>The write may or may not have been applied, and may still be.</summary>
 public sealed class OutcomeUnknownException(string message, Exception? inner = null)

@@ -79,8 +79,17 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         // If this throws, only the deciding group knows the outcome. The other groups will ask it.
         byte[] decision = TransactionStep.Decide(identity.Id, key.Span, identity.Epoch,
             others.Select(static part => part.Content.FindBounds()), deciding.Content);
-        deciding.Answer =
-            await client.SendWrite(deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token);
+        try
+        {
+            deciding.Answer =
+                await client.SendWrite(deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token);
+        }
+        catch (DiskFullException)
+        {
+            // The decision was never proposed. The locks must not hold up deletes.
+            finisher.Abort(identity.Id, others);
+            throw;
+        }
         if (deciding.HasSucceeded) finisher.Commit(identity.Id, key, others);
         else finisher.Abort(identity.Id, others);
         if (deciding.Answer.Status != AnswerStatus.Aborted) return;

@@ -32,7 +32,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
-                return Distribute(sent, reply.Answers);
+                return Distribute(sent, reply);
             case GroupReplyStatus.Malformed:
                 foreach (PendingOperation operation in sent)
                     operation.Fail(operation.MayBeApplied
@@ -136,9 +136,20 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         return RetryAfter(reply);
     }
 
-    private Retry? Distribute(PendingOperation[] sent, ReadOnlyMemory<byte> answers)
+    /// <summary>Ends a write that a full disk refuses. False if the write is to be sent again.</summary>
+    private bool FailIfDiskIsFull(PendingOperation operation, string? reason)
     {
-        OperationAnswer[] read = OperationAnswer.ReadAll(answers.Span);
+        LastProblem = reason ?? "there was no room for the answer beside those of other writes";
+        if (reason?.StartsWith(SpaceRefusal.FinalPrefix, StringComparison.Ordinal) != true || operation.MayBeApplied
+            || !SpaceRefusal.StoresValue(operation.Encoded, Client.Limits)) return false;
+        operation.Fail(new DiskFullException(
+            $"{reason[SpaceRefusal.FinalPrefix.Length..]}; nothing was changed. Delete keys or add space."));
+        return true;
+    }
+
+    private Retry? Distribute(PendingOperation[] sent, in GroupReply reply)
+    {
+        OperationAnswer[] read = OperationAnswer.ReadAll(reply.Answers.Span);
         Invariant.Require(read.Length == sent.Length, $"{Group} gave {read.Length} answers to {sent.Length} writes");
         int refused = 0;
         var retry = Retry.Later;
@@ -171,8 +182,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     Release(operation, read[i].Descriptor!);
                     break;
                 case AnswerStatus.Busy or AnswerStatus.WindowExceeded:
-                    LastProblem = "there was no room for the answer beside those of other writes";
-                    refused++;
+                    if (!FailIfDiskIsFull(operation, reply.Reason)) refused++;
                     break;
                 default:
                     operation.End(read[i]);

@@ -30,6 +30,7 @@ internal static partial class ControlFrame
         StepsCall = 7,
         StepsReply = 8,
         Introduction = 9,
+        SpaceNotice = 10,
     }
 
     private enum OrderKind : byte
@@ -69,6 +70,7 @@ internal static partial class ControlFrame
             case StepsReply reply: Write(buffer, reply); break;
             case Introduction introduction: Write(buffer, introduction); break;
             case Dismissal dismissal: Write(buffer, dismissal); break;
+            case SpaceNotice notice: Write(buffer, notice); break;
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
@@ -105,10 +107,11 @@ internal static partial class ControlFrame
             Kind.StepsCall => ReadStepsCall(ref reader),
             Kind.StepsReply => ReadStepsReply(ref reader),
             Kind.Introduction => ReadIntroduction(ref reader),
+            Kind.SpaceNotice => ReadSpaceNotice(ref reader),
             _ => null,
         };
         if (message is null)
-            return kind is 0 or > (byte)Kind.Introduction ? FrameStatus.UnknownType : FrameStatus.Malformed;
+            return Enum.IsDefined((Kind)kind) ? FrameStatus.Malformed : FrameStatus.UnknownType;
         if (reader.IsAtEnd) return FrameStatus.Ok;
         message = null;
         return FrameStatus.Malformed;

@@ -52,6 +52,9 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
         }
     }
 
+    /// <summary>The nodes that get no further replicas, because their disks are nearly full.</summary>
+    public SpaceShortages Shortages { get; init; } = new();
+
     /// <summary>Exposed for tests.</summary>
     internal MetaRegistry? Registry => _registry;
 
@@ -252,7 +255,9 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
     {
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
-        foreach (Decision decision in PlacementController.Decide(registry.Model(now), options.Placement))
+        ClusterModel model = registry.Model(now);
+        model = model with { Nodes = [.. model.Nodes.Select(n => n with { IsFull = Shortages.Has(n.Name) })] };
+        foreach (Decision decision in PlacementController.Decide(model, options.Placement))
         {
             GroupEntry group = registry.Groups[decision.Group];
             // An administrator's split takes priority.

@@ -54,6 +54,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// <summary>Records a node's liveness frame. Late and duplicate frames are ignored.</summary>
     public void Heard(NodeName node, ulong bootNonce, ulong sequence) => Note(node, (bootNonce, sequence));
 
+    /// <summary>Whether a node is known to run a later version than 0.1.0, and so may get newer frames.</summary>
+    public bool IsUpgraded(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.IsUpgraded;
+    }
+
     public bool IsSuspected(NodeName node)
     {
         lock (_lock) return Of(node).IsSuspected;
@@ -122,6 +128,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public TimeSpan HeardAt { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public bool IsUpgraded => _sequence >= LivenessFrame.FirstSequence;
 
         public HashSet<INodeWatcher> Watchers { get; } = [];
 

@@ -44,8 +44,8 @@ public static class ClusterView
             replicas.AddRange(known.Select(r => r.Status).OrderBy(r => r.Node));
             members.Add(new GroupReplicas(descriptor, [.. known.Select(r => r.Status)]));
         }
-        return new ClusterStatus(groups, replicas,
-            [.. views.Select(v => v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0))]) { Members = members };
+        NodeStatus[] nodes = [.. views.Select(v => v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0))];
+        return new ClusterStatus(groups, replicas, CenterClocks(nodes)) { Members = members };
     }
 
     private static GroupReplicas? MetaMembers(FormationRecord formation, IReadOnlyList<NodeView> views)
@@ -78,6 +78,14 @@ public static class ClusterView
         foreach (GroupId group in newest.Keys.ToArray())
             if (owners.Find(group) is null) newest.Remove(group);
         return newest.Values;
+    }
+
+    /// <summary>Counts the clocks' offsets from their median, so that they do not depend on who measured.</summary>
+    private static NodeStatus[] CenterClocks(NodeStatus[] nodes)
+    {
+        TimeSpan[] offsets = [.. nodes.Select(node => node.Health?.ClockOffset).OfType<TimeSpan>().Order()];
+        return Array.ConvertAll(nodes, node => node.Health is { ClockOffset: { } offset } health
+            ? node with { Health = health with { ClockOffset = offset - offsets[offsets.Length / 2] } } : node);
     }
 
     /// <summary>Whether a majority of the voters has moved to a later term.</summary>

@@ -18,7 +18,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
     private readonly StoreNodeOptions _options;
     private readonly BoundedSender _sender;
 
-    // A sender of their own, so that the steps of transactions never push out a report.
+    // A sender of their own, so that the steps of transactions and notices never push out a report.
     private readonly BoundedSender _stepSender;
     private readonly TransactionResolver _resolver;
     private readonly MergeCourier _courier;
@@ -45,7 +45,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
         _sender = new BoundedSender(host.Network, MaxFramesOnTheirWay);
         _stepSender = new BoundedSender(host.Network, MaxStepFramesOnTheirWay);
         _resolver = new TransactionResolver(host, this, options.Time);
-        Controller = new MetaController(this, controller, options.Logger);
+        Controller = new MetaController(this, controller, options.Logger) { Shortages = host.Space.Shortages };
         Agent = new NodeAgent(this, controller, options.Logger, boot);
         _courier = new MergeCourier(this);
         Returning = new ReturningNodes(Agent, FindNode);
@@ -169,7 +169,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
     {
         byte[] frame =
             ControlFrame.Encode(new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store), message);
-        (message is StepsCall or StepsReply ? _stepSender : _sender).TrySend(to, frame);
+        (message is StepsCall or StepsReply or SpaceNotice ? _stepSender : _sender).TrySend(to, frame);
     }
 
     public void Start(Func<Task> work) => _ = Task.Factory.StartNew(() => RunAndLogAsync(work),
@@ -420,6 +420,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
             case StepsCall call: Start(() => _resolver.ServeAsync(from, call)); break;
             case StepsReply reply: _resolver.Receive(reply); break;
             case Dismissal dismissal: Agent.Receive(from, dismissal); break;
+            case SpaceNotice notice: _host.Space.Shortages.Note(from, notice.State, Now); break;
         }
     }
 }

@@ -28,6 +28,10 @@ public sealed partial class StoreNode : IReplicaHost
 
     long IReplicaHost.LogBytesShare => LogBytesShare;
 
+    bool IReplicaHost.SchedulesSnapshots => Space.SchedulesSnapshots;
+
+    string? IReplicaHost.WhyNoSpace(GroupDescriptor group) => Space.Shortages.WhyNoSpace(group);
+
     ulong IReplicaHost.NextRandom() => NextRandom();
 
     StoreLimits IReplicaHost.LimitsOf(GroupId group) => LimitsOf(group);

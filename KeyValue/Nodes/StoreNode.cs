@@ -56,6 +56,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
+        Space = new SpaceGuard(this, options);
     }
 
     public NodeName Name => _options.Name;
@@ -113,6 +114,8 @@ public sealed partial class StoreNode : IAsyncDisposable
     internal NodeLiveness Liveness { get; }
 
     internal SnapshotPace SnapshotPace { get; }
+
+    internal SpaceGuard Space { get; }
 
     internal ReplicaOptions ReplicaOptions => _options.Replica;
 
@@ -201,6 +204,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         Liveness.Tick(now);
         bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit;
         _meta?.Tick(now);
+        if (!hasFailed) Space.Tick(now);
         foreach (Replica replica in _replicas.TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
         _wasTroubled = isTroubled;
@@ -259,11 +263,19 @@ public sealed partial class StoreNode : IAsyncDisposable
         StorageStatus storage = Storage.Status;
         string? problem = storage.Failure?.Message
             ?? (IsDismissed ? "it was removed from the cluster; stop it" : null)
-            ?? Folders.Refusal
-            ?? DescribeStall() ?? Replicas.Select(r => r.SnapshotProblem)
-            .FirstOrDefault(p => p is not null);
+            ?? Folders.Refusal ?? DescribeStall() ?? Space.Problem
+            ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
         return new NodeStatus(Name, IsUp: true, storage.LogBytes, storage.SnapshotFiles,
-            Replicas.Sum(r => r.MemoryBytes), problem);
+            Replicas.Sum(r => r.MemoryBytes), problem)
+        {
+            Health = new NodeHealth(typeof(StoreNode).Assembly.GetName().Version!.ToString(3))
+            {
+                DiskFreeBytes = Space.Budget?.FreeBytes,
+                DiskReserveBytes = Space.Budget?.ReserveBytes,
+                SlowestFlush = Storage.SlowestFlush,
+                ClockOffset = TimeSpan.Zero,
+            },
+        };
     }
 
     /// <summary>Says for how long the disk or the database has not answered; null while that is within the

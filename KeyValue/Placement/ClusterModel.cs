@@ -31,6 +31,9 @@ public enum NodeIntent : byte
 public sealed record ModelNode(
     NodeName Name, string Zone = "", NodeIntent Intent = NodeIntent.Member, TimeSpan SilentFor = default)
 {
+    /// <summary>Whether its disk is nearly full, so that it gets no further replicas.</summary>
+    internal bool IsFull { get; init; }
+
     public NodeState StateBy(PlacementOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);

@@ -120,14 +120,15 @@ internal sealed class PlacementRound
 
     /// <summary>The best node for one more replica, whether it has room for a move now or not.</summary>
     public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets
-        .Where(node => !HasMemberOn(group, node.Name))
+        .Where(node => !node.IsFull && !HasMemberOn(group, node.Name))
         .OrderBy(node => node.Name == group.GaveUpOn)
         .ThenByDescending(node => ZonesWith(group, from, node.Name))
         .ThenBy(node => node.Replicas).ThenBy(node => node.Bytes).ThenBy(node => node.Name)
         .FirstOrDefault();
 
     /// <summary>Whether one more replica may be on the move to this node.</summary>
-    public bool HasRoom(ModelGroup group, RoundNode to) => HasFreeMove && to.Moves < Options.MaxMovesPerNode
+    public bool HasRoom(ModelGroup group, RoundNode to) =>
+        HasFreeMove && !to.IsFull && to.Moves < Options.MaxMovesPerNode
         && (group.Leader is not { } leader || Node(leader).Moves < Options.MaxMovesPerNode);
 
     /// <summary>Records a decision without adjusting the nodes' counts.</summary>
@@ -204,6 +205,8 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
     public NodeName Name => node.Name;
 
     public string Zone => node.Zone;
+
+    public bool IsFull => node.IsFull;
 
     public NodeState State { get; } = state;
 

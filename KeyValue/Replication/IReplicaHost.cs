@@ -49,6 +49,12 @@ internal interface IReplicaHost
     /// limit.</summary>
     string? DescribeStall();
 
+    /// <summary>Why a group must not store values now; null while the disks of all its nodes have room.</summary>
+    string? WhyNoSpace(GroupDescriptor group);
+
+    /// <summary>Whether space is so short that the node starts snapshots itself, one at a time.</summary>
+    bool SchedulesSnapshots { get; }
+
     void Send(NodeName to, in MessageAddress address, RaftMessage message);
 
     /// <summary>Sends the messages that a turn has queued.</summary>

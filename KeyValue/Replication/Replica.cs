@@ -182,7 +182,17 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         if (request.Kind == RequestKind.Administer) return Host.AdministerAsync(this, request);
         // What this replica holds may be old, and nobody will bring it up to date.
         if (Host.IsDismissed && Report is null) return Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
-        return EnqueueAsync(request, isOwn: false);
+        return request.Kind is RequestKind.Write or RequestKind.Restore && Host.WhyNoSpace(Descriptor) is { } reason
+            ? WriteWithoutSpaceAsync(request, reason) : EnqueueAsync(request, isOwn: false);
+    }
+
+    private Task<GroupReply> WriteWithoutSpaceAsync(GroupRequest request, string reason)
+    {
+        StoreLimits limits = Host.LimitsOf(Group);
+        // The turn refuses the whole batch in the other cases.
+        return _summary.Role == Role.Leader && CommandBatchReader.IsWellFormed(request.Batch.Span, limits, out _, out _)
+            ? SpaceRefusal.ExecuteAsync(request, limits, reason, rest => EnqueueAsync(rest, isOwn: false))
+            : EnqueueAsync(request, isOwn: false);
     }
 
     /// <summary>A write of the node itself: rows of the meta group, or steps that resolve transactions.</summary>

@@ -19,6 +19,9 @@ internal sealed class SnapshotTaking
     // What the node was told last of the log bytes kept in memory.
     private long _notedLogBytes;
 
+    // About how long a snapshot of the present state would be.
+    private long _stateBytes;
+
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
     {
         _replica = replica;
@@ -42,6 +45,17 @@ internal sealed class SnapshotTaking
 
     public bool MustWait => _trouble.MustWait(_replica.Now);
 
+    /// <summary>Any thread may ask. The numbers may then come from different turns.</summary>
+    public ReplicaSpace Space
+    {
+        get
+        {
+            long logBytes = Volatile.Read(ref _logBytesApplied) - Math.Max(0, Volatile.Read(ref _logBytesAtSnapshot));
+            return new ReplicaSpace(Volatile.Read(ref _stateBytes), Volatile.Read(ref _lengthBytes), logBytes,
+                IsDue: logBytes >= LogBytesToCover || (_replica.Host.HasLongLogs && logBytes >= ShareToCover));
+        }
+    }
+
     /// <summary>The growth of the log, in payload bytes, that justifies a snapshot.</summary>
     private long LogBytesToCover => Math.Max(_replica.Options.SnapshotLogBytes, _lengthBytes / 2);
 
@@ -61,6 +75,7 @@ internal sealed class SnapshotTaking
     /// <summary>Tells the node how many log bytes the replica keeps in memory.</summary>
     public void NoteLogBytes()
     {
+        _stateBytes = _replica.State.SnapshotBytes;
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);
@@ -70,12 +85,17 @@ internal sealed class SnapshotTaking
     public void TakeIfDue()
     {
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
-        EntryId applied = _replica.State.LastApplied;
-        bool isDue = IsSplitOff ? applied.Index > LogIndex.Zero : IsLogLong();
-        if (IsUnderWay || !isDue || _replica.SplitOffReplicas.NeedThisLog()) return;
-        if (MustWait) return;
-        if (_replica.Storage.Snapshot is { } recorded && recorded.Last.Index >= applied.Index) return;
+        if (IsSplitOff || (IsLogLong() && !_replica.Host.SchedulesSnapshots)) TryTake();
+    }
+
+    /// <summary>Begins a snapshot; false if none is possible now, or it would hold nothing new.</summary>
+    public bool TryTake()
+    {
+        LogIndex covered = _replica.Storage.Snapshot?.Last.Index ?? LogIndex.Zero;
+        if (IsUnderWay || covered >= _replica.State.LastApplied.Index) return false;
+        if (_replica.SplitOffReplicas.NeedThisLog() || MustWait) return false;
         Take();
+        return true;
     }
 
     public void Take()

@@ -82,6 +82,18 @@ public sealed partial class GroupState
         }
     }
 
+    /// <summary>About how long a snapshot would be, if every row had a deadline.</summary>
+    internal long SnapshotBytes
+    {
+        get
+        {
+            const long RowBytes = 24;
+            long bytes = _sessions.MemoryBytes + Transactions.EncodedBytes + (Merges.Incoming?.NextOffsetBytes ?? 0);
+            foreach (OrderedMap family in _families) bytes += family.KeyValueBytes + (RowBytes * family.Count);
+            return bytes;
+        }
+    }
+
     /// <summary>Applies the next entry.</summary>
     /// <param name="answers">Gets one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the
     /// payload is no batch; other kinds of entries have none. Null where nobody waits for them, as on a

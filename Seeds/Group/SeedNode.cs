@@ -156,6 +156,8 @@ internal sealed class SeedNode : IAsyncDisposable
         },
         Replica = new ReplicaOptions { SnapshotLogBytes = LogBytes },
         LogSegmentBytes = LogBytes,
+        // The table is tiny, and silos must be able to start and stop while a disk is nearly full.
+        GuardsSpace = false,
         Time = StoreClock.Instance,
         Scheduler = TaskScheduler.Default,
         Seed = (ulong)Random.Shared.NextInt64(),

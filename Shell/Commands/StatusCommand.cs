@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -6,7 +7,7 @@ internal sealed class StatusCommand : ShellCommand
 {
     public override string Name => "status";
 
-    public override string Usage => "status";
+    public override string Usage => "status [--health]";
 
     public override string Summary => "Prints groups, replicas and nodes, one in each line.";
 
@@ -15,8 +16,13 @@ internal sealed class StatusCommand : ShellCommand
         replica g1 node-1 role= term= commit= applied=      and reason= if role=failed
         node node-1 state=up|down log_bytes= snapshots= memory_bytes=      and problem= if it has one
         node slot-1 ... silo=silo-2      if the node is a slot: the silo that hosts it
+        health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
+        A health line ends with notice= if there is a warning. These lines go to standard error; --health prints
+        only them, to standard output.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
+
+    public override IReadOnlyList<OptionSpec> Options { get; } = [new("health", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (0, 0);
 
@@ -24,6 +30,32 @@ internal sealed class StatusCommand : ShellCommand
         CancellationToken cancellationToken)
     {
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
+        string[] health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
+        if (arguments.Has("health"))
+        {
+            foreach (string line in health) context.Output.Line(line);
+            return;
+        }
+        PrintItems(context, status);
+        // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
+        await context.Output.FlushAsync();
+        foreach (string line in health) await context.Options.Log.WriteLineAsync(line);
+    }
+
+    private static string DescribeHealth(NodeStatus node)
+    {
+        NodeHealth health = node.Health!;
+        return string.Create(CultureInfo.InvariantCulture,
+            $"health {Fields.Of(node.Node.Value)} version={Fields.Of(health.Version)} " +
+            $"disk_free_bytes={health.DiskFreeBytes} disk_reserve_bytes={health.DiskReserveBytes} " +
+            $"slowest_flush_ms={health.SlowestFlush?.TotalMilliseconds:F1} " +
+            $"clock_offset_ms={(long?)health.ClockOffset?.TotalMilliseconds} " +
+            $"certificate_end={health.CertificateEnd?.UtcDateTime:yyyy-MM-ddTHH:mm:ssZ}")
+            + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
+    }
+
+    private static void PrintItems(ShellContext context, ClusterStatus status)
+    {
         foreach (GroupStatus group in status.Groups)
         {
             context.Output.Line($"group {group.Group} start={Fields.Of(group.Start.Span)} " +

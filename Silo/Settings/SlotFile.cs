@@ -7,7 +7,8 @@ namespace Orleans.Raft.Silo;
 /// <param name="Connection">A connection string for Npgsql.</param>
 /// <param name="Zone">All slots of one database should have the same zone, and each database a zone of its own, because
 /// the replicas of a group are spread over zones.</param>
-internal sealed record Slot(NodeName Name, string Connection, string Zone);
+/// <param name="QuotaMiB">How much the slot may store before writes are refused; null: no limit.</param>
+internal sealed record Slot(NodeName Name, string Connection, string Zone, int? QuotaMiB = null);
 
 /// <summary>
 /// The file that names the slots: <c>{"slot-1": {"connection": "Host=...", "zone": "a"}, ...}</c>. It is a file and not
@@ -41,10 +42,12 @@ internal static class SlotFile
                     problem = $"{path}: slot '{name}' has no connection";
                 else if (ConnectionText.ProblemOf(row.Connection) is { } wrong)
                     problem = $"{path}: the connection of slot '{name}' {wrong}";
+                else if (row.QuotaMiB < 1) problem = $"{path}: the quotaMiB of slot '{name}' must be at least 1";
             }
             return problem.Length > 0
                 ? null
-                : [.. rows.Select(row => new Slot(new NodeName(row.Key), row.Value!.Connection!, row.Value.Zone ?? ""))
+                : [.. rows.Select(row => new Slot(
+                        new NodeName(row.Key), row.Value!.Connection!, row.Value.Zone ?? "", row.Value.QuotaMiB))
                     .OrderBy(slot => slot.Name)];
         }
         catch (JsonException failure)
@@ -59,5 +62,5 @@ internal static class SlotFile
         return null;
     }
 
-    private sealed record Row(string? Connection, string? Zone);
+    private sealed record Row(string? Connection, string? Zone, int? QuotaMiB);
 }

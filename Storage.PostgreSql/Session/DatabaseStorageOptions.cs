@@ -34,6 +34,10 @@ public sealed record DatabaseStorageOptions
     /// <summary>How long closing waits for the database to take what is queued. Default 5 s.</summary>
     public TimeSpan ClosingLimit { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>The bytes of log entries and snapshots that count as a full disk, at least 1 MiB. PostgreSQL does not
+    /// tell its free space. Default null: no limit.</summary>
+    public long? QuotaBytes { get; init; }
+
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>Deliberate bugs, for tests that must find them. None.</summary>
@@ -56,6 +60,7 @@ public sealed record DatabaseStorageOptions
         if (FirstPause <= TimeSpan.Zero || LongestPause < FirstPause)
             problems.Add("FirstPause must be above zero, and LongestPause not below it.");
         if (ClosingLimit < TimeSpan.Zero) problems.Add("ClosingLimit must not be negative.");
+        if (QuotaBytes < 1 << 20) problems.Add("QuotaBytes must be at least 1048576, or null for no limit.");
         if (Logger is null) problems.Add("Logger must not be null.");
         return problems;
     }

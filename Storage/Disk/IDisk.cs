@@ -34,7 +34,13 @@ public interface IDisk : IAsyncDisposable
     ValueTask RenameAsync(string from, string to);
 
     ValueTask FlushDirectoryAsync(string path);
+
+    /// <summary>Measures the directory's file system; null if its size cannot be found out.</summary>
+    ValueTask<DiskSpace?> MeasureSpaceAsync() => default;
 }
+
+/// <summary>The size of a file system, and how much of it this process may still use.</summary>
+public readonly record struct DiskSpace(long FreeBytes, long TotalBytes);
 
 /// <summary>An open file. Operations of one file run in the order they were asked for.</summary>
 public interface IDiskFile : IAsyncDisposable

@@ -103,6 +103,14 @@ public sealed class LocalDisk : IDisk
             return true;
         }));
 
+    public ValueTask<DiskSpace?> MeasureSpaceAsync() => Other("measure the free space of", "", DiskSpace? () =>
+    {
+        // DriveInfo takes no network path of Windows, and some virtual file systems report a size of 0.
+        if (_root.StartsWith(@"\\", StringComparison.Ordinal)) return null;
+        var drive = new DriveInfo(_root);
+        return drive.TotalSize is > 0 and long total ? new DiskSpace(drive.AvailableFreeSpace, total) : null;
+    });
+
     public async ValueTask DisposeAsync()
     {
         await _logThread.StopAsync();

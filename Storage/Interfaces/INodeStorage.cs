@@ -81,6 +81,14 @@ public interface INodeStorage : IAsyncDisposable
     /// <summary>What does not answer while <see cref="StalledFor"/> grows, and why: a text for people, without secrets.
     /// Null if nothing is under way, or if it is the node's own disk.</summary>
     string? WaitsFor => null;
+
+    /// <summary>The longest flush of the last minute, including one that is under way.</summary>
+    TimeSpan SlowestFlush => StalledFor;
+
+    /// <summary>Measures the space that is left; null if this storage cannot tell.</summary>
+    /// <exception cref="IOException">The disk did not answer the question.</exception>
+    /// <exception cref="FencedException">The storage is closed.</exception>
+    ValueTask<StorageSpace?> MeasureSpaceAsync() => default;
 }
 
 /// <summary>What is stored of one group.</summary>
@@ -103,3 +111,7 @@ public readonly record struct StoredReplica(GroupId Group, ReplicaId Replica, Re
 /// <param name="Failure">Why the storage stopped for good; null while it works.</param>
 public sealed record StorageStatus(
     long LogBytes, long LiveBytes, int SnapshotFiles, TimeSpan StalledFor, Exception? Failure);
+
+/// <summary>The space of a node's storage.</summary>
+/// <param name="LogReserveBytes">The free bytes that the log needs to go on and to give up its old files.</param>
+public readonly record struct StorageSpace(long FreeBytes, long TotalBytes, long LogReserveBytes);

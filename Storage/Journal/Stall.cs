@@ -3,6 +3,9 @@ namespace Orleans.Raft.Storage;
 /// <summary>For how long a disk or a database has owed an answer, and why. May be read from any thread.</summary>
 internal sealed class Stall(TimeProvider time)
 {
+    // The longest wait that ended in each second of the last minute. Guarded by itself.
+    private readonly (long Second, TimeSpan Longest)[] _seconds = new (long, TimeSpan)[60];
+
     // One more than the time of the question; 0 if no answer is owed.
     private long _since;
     private volatile string? _trouble;
@@ -19,11 +22,29 @@ internal sealed class Stall(TimeProvider time)
         set => _trouble = value;
     }
 
+    /// <summary>The longest wait of the last minute, including one that is under way.</summary>
+    public TimeSpan LongestOfLastMinute
+    {
+        get
+        {
+            long tooOld = (time.GetTimestamp() / time.TimestampFrequency) - _seconds.Length;
+            lock (_seconds) return _seconds.Where(s => s.Second > tooOld).Select(s => s.Longest).Append(Length).Max();
+        }
+    }
+
     public void Begin() => Interlocked.Exchange(ref _since, time.GetTimestamp() + 1);
 
     public void End()
     {
-        Interlocked.Exchange(ref _since, 0);
+        long since = Interlocked.Exchange(ref _since, 0);
         _trouble = null;
+        if (since == 0) return;
+        long now = time.GetTimestamp(), second = now / time.TimestampFrequency;
+        TimeSpan length = time.GetElapsedTime(since - 1, now);
+        lock (_seconds)
+        {
+            ref (long Second, TimeSpan Longest) slot = ref _seconds[Math.Abs(second % _seconds.Length)];
+            if (slot.Second != second || slot.Longest < length) slot = (second, length);
+        }
     }
 }

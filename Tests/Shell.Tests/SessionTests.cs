@@ -102,6 +102,26 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
+    public async Task Health_is_no_part_of_the_output_of_status_unless_it_is_asked_for()
+    {
+        var health = new NodeHealth("0.2.0")
+        {
+            SlowestFlush = TimeSpan.FromMilliseconds(1.5),
+            ClockOffset = TimeSpan.FromSeconds(-2),
+            CertificateEnd = new DateTimeOffset(2040, 1, 2, 4, 0, 0, TimeSpan.FromHours(1)),
+            Notice = "no TLS",
+        };
+        _cluster.Status = () => Task.FromResult(
+            new ClusterStatus([], [], [new NodeStatus(new NodeName("a"), true, 1, 2, 3) { Health = health }]));
+        const string Line = "health a version=0.2.0 disk_free_bytes= disk_reserve_bytes= slowest_flush_ms=1.5 " +
+            "clock_offset_ms=-2000 certificate_end=2040-01-02T03:00:00Z notice=no\\x20TLS\n";
+        using var log = new StringWriter { NewLine = "\n" };
+        Assert.Equal($"node a state=up log_bytes=1 snapshots=2 memory_bytes=3\n{Line}",
+            await RunAsync("status\nstatus --health\n", 0, new ShellOptions { Log = log }));
+        Assert.Equal(Line, log.ToString());
+    }
+
+    [Fact]
     public async Task The_time_left_is_printed_in_tenths_of_a_second() => Assert.Equal(
         "OK\nversion=1 bytes=5 expires_in=29.4\n", await RunAsync("put k 12345 --ttl 29.4\nstat k\n", 0));
 

@@ -38,6 +38,11 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     /// <summary>How many bytes files may still grow; null: no limit.</summary>
     public long? FreeBytes { get; set; }
 
+    /// <summary>The size that the disk reports, and that all its files together cannot exceed; null: unknown.</summary>
+    public long? TotalBytes { get; set; }
+
+    private long UsedBytes => _names.Files.Sum(path => (long)Existing(path).Length);
+
     /// <summary>Called for each operation on a file; the operation completes when it does. A flush takes effect only
     /// then.</summary>
     public Func<DiskOperation, ValueTask>? Latency { get; set; }
@@ -282,6 +287,11 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     public ValueTask FlushDirectoryAsync(string path) =>
         Change(DiskOperationKind.FlushDirectory, path, () => _names.Flush(path));
 
+    public ValueTask<DiskSpace?> MeasureSpaceAsync()
+    {
+        lock (_lock) return new(TotalBytes is { } total ? new DiskSpace(Math.Max(0, total - UsedBytes), total) : null);
+    }
+
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>An exception with the same message as the real disk's.</summary>
@@ -303,6 +313,11 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     internal void Grow(SimulatedContent content, long end, string path)
     {
         long grown = Math.Max(0, end - content.Length);
+        if (TotalBytes is { } total && grown > Math.Max(0, total - UsedBytes))
+        {
+            WritesWithoutRoom++;
+            throw Failure(DiskFailure.Full, "write", path);
+        }
         if (FreeBytes is { } free)
         {
             if (grown > free)

@@ -1,0 +1,26 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>What to watch on a node that is up. A node of version 0.1.0 tells only its version.</summary>
+/// <param name="Version">The version of the store that the node runs. Empty if a gateway of version 0.1.0 was
+/// asked, which passes none of this on.</param>
+public sealed record NodeHealth(string Version)
+{
+    /// <summary>The space left on the node's disk, or in a slot's quota; null if it is unknown.</summary>
+    public long? DiskFreeBytes { get; init; }
+
+    /// <summary>Writes are refused while <see cref="DiskFreeBytes"/> is below this.</summary>
+    public long? DiskReserveBytes { get; init; }
+
+    /// <summary>The longest flush of the last minute, including one that is under way.</summary>
+    public TimeSpan? SlowestFlush { get; init; }
+
+    /// <summary>How far the node's clock is ahead of the median of all nodes' clocks; negative if it is behind.
+    /// Differences that the network's delay could explain count as zero.</summary>
+    public TimeSpan? ClockOffset { get; init; }
+
+    /// <summary>When the silo's certificate expires; null without TLS.</summary>
+    public DateTimeOffset? CertificateEnd { get; init; }
+
+    /// <summary>A warning about how the node is set up, such as missing TLS; null if there is none.</summary>
+    public string? Notice { get; init; }
+}

@@ -1,0 +1,132 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Keeps a node's disk from filling up: it measures the space, makes room by snapshots, and tells all nodes
+/// when their leaders must refuse writes. Thread-safe.</summary>
+internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions options)
+{
+    /// <summary>The disk is measured so often that writes at this rate cannot use up the room unseen.</summary>
+    private const double FastestBytesPerSecond = 4L << 30;
+
+    private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Old files are deleted a little after the snapshot that replaces them.</summary>
+    private static readonly TimeSpan ShrinkDelay = TimeSpan.FromMilliseconds(500);
+
+    private volatile SpaceBudget? _budget;
+    private volatile SpaceState _state;
+    private TimeSpan _toldAt;
+
+    // Invariant: only the one measurement that is under way changes the other fields below.
+    private bool _isMeasuring;
+    private TimeSpan _measureAt;
+    private TimeSpan _shrinksUntil;
+    private bool _wasFull;
+
+    public SpaceShortages Shortages { get; } = new();
+
+    /// <summary>The last measurement; null if the storage cannot tell its space.</summary>
+    public SpaceBudget? Budget => _budget;
+
+    public bool SchedulesSnapshots => _budget is { IsTight: true };
+
+    /// <summary>For the status; null unless writes fail because of this node.</summary>
+    public string? Problem => _state == SpaceState.Full && _budget is { } budget
+        ? $"its disk is nearly full, so writes are refused: {budget.FreeBytes >> 20} MiB are free and it needs " +
+            $"{(budget.ReserveBytes >> 20) + 1} MiB; delete keys or add space"
+        : null;
+
+    public void Tick(TimeSpan now)
+    {
+        if (_state != SpaceState.Enough && now - _toldAt >= RepeatPeriod) TellNodes();
+        Shortages.ForgetOld(now);
+        if (options.GuardsSpace && now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true))
+            _ = MeasureAsync();
+    }
+
+    private async Task MeasureAsync()
+    {
+        try
+        {
+            if (await node.Storage.MeasureSpaceAsync() is { } space) await JudgeAsync(space);
+            else _measureAt = TimeSpan.MaxValue;
+        }
+        catch (FencedException)
+        {
+            // The node has stopped.
+            _measureAt = TimeSpan.MaxValue;
+        }
+        catch (IOException failure)
+        {
+            LogNotMeasured(options.Logger, node.Name, failure.Message);
+            _measureAt = node.Now + TimeSpan.FromSeconds(10);
+            _budget = null;
+            Change(SpaceState.Enough);
+        }
+        finally
+        {
+            Volatile.Write(ref _isMeasuring, false);
+        }
+    }
+
+    private async Task JudgeAsync(StorageSpace space)
+    {
+        Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
+        ReplicaSpace[] uses = Array.ConvertAll(replicas, replica => replica.Snapshots.Taking.Space);
+        var budget = new SpaceBudget(space, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
+        _budget = budget;
+        if (budget.RoomBytes < 0 && _state == SpaceState.Enough) Change(SpaceState.Shrinking);
+        bool shrinks = budget.IsTight && await ShrinkAsync(replicas, uses, budget);
+        TimeSpan now = node.Now;
+        if (shrinks) _shrinksUntil = now + ShrinkDelay;
+        _measureAt = shrinks ? now : now + TimeSpan.FromSeconds(Math.Min(1, budget.RoomBytes / FastestBytesPerSecond));
+        if (budget.RoomBytes >= 0) Change(SpaceState.Enough);
+        else Change(now < _shrinksUntil ? SpaceState.Shrinking : SpaceState.Full);
+    }
+
+    /// <summary>Starts the snapshot that makes the most room, unless one is under way. False if none helps.</summary>
+    private static async Task<bool> ShrinkAsync(Replica[] replicas, ReplicaSpace[] uses, SpaceBudget budget)
+    {
+        if (replicas.Any(replica => replica.Snapshots.Taking.IsUnderWay)) return true;
+        foreach ((Replica replica, _) in replicas.Zip(uses).Where(pair => budget.WantsSnapshot(pair.Second))
+            .OrderByDescending(pair => pair.Second.GainBytes))
+        {
+            if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryTake()) == true) return true;
+        }
+        return false;
+    }
+
+    private void Change(SpaceState state)
+    {
+        if (state == _state) return;
+        _state = state;
+        TellNodes();
+        if (state == SpaceState.Shrinking || _wasFull == (state == SpaceState.Full)) return;
+        _wasFull = !_wasFull;
+        if (Problem is { } problem) LogFull(options.Logger, node.Name, problem);
+        else LogRoom(options.Logger, node.Name);
+    }
+
+    private void TellNodes()
+    {
+        _toldAt = node.Now;
+        Shortages.Note(node.Name, _state, _toldAt);
+        foreach (FormationNode other in node.Directory.Nodes)
+        {
+            if (other.Name != node.Name && node.Liveness.IsUpgraded(other.Name))
+                node.Meta?.Send(other.Name, new SpaceNotice(_state));
+        }
+    }
+
+    [LoggerMessage(180, LogLevel.Warning, "{Node}: {Problem}")]
+    private static partial void LogFull(ILogger logger, NodeName node, string problem);
+
+    [LoggerMessage(181, LogLevel.Warning, "{Node}: its disk takes writes again")]
+    private static partial void LogRoom(ILogger logger, NodeName node);
+
+    [LoggerMessage(182, LogLevel.Warning, "{Node}: cannot refuse writes before its disk is full: {Why}")]
+    private static partial void LogNotMeasured(ILogger logger, NodeName node, string why);
+}

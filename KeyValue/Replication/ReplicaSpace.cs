@@ -1,0 +1,18 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>What a replica takes of its node's disk.</summary>
+/// <param name="StateBytes">About how long a new snapshot would be.</param>
+/// <param name="SnapshotBytes">The length of its last snapshot.</param>
+/// <param name="LogBytes">The payload of the entries that it has applied since then.</param>
+/// <param name="IsDue">Whether the log is long enough for a snapshot on any disk.</param>
+internal readonly record struct ReplicaSpace(long StateBytes, long SnapshotBytes, long LogBytes, bool IsDue)
+{
+    /// <summary>By how much the next snapshot will be longer than the last.</summary>
+    public long GrowthBytes => Math.Max(0, StateBytes - SnapshotBytes);
+
+    /// <summary>The room that a snapshot would make, given that its growth is reserved already.</summary>
+    public long GainBytes => LogBytes + Math.Max(0, SnapshotBytes - StateBytes);
+
+    /// <summary>Whether that room is worth writing the whole state.</summary>
+    public bool IsWorthShrinking => GainBytes >= Math.Max(16 << 10, StateBytes / 16);
+}

@@ -1,0 +1,61 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Refuses the commands of a batch that store values, and lets the others pass. A refused command is answered
+/// <see cref="AnswerStatus.Busy"/>, which clients of version 0.1.0 know, and the reply's reason says why.
+/// </summary>
+internal static class SpaceRefusal
+{
+    /// <summary>A reason begins like this if waiting will not help.</summary>
+    public const string FinalPrefix = "DiskFull: ";
+
+    /// <param name="request">Its batch is well formed.</param>
+    /// <param name="execute">Runs the commands that pass.</param>
+    public static async Task<GroupReply> ExecuteAsync(
+        GroupRequest request, StoreLimits limits, string reason, Func<GroupRequest, Task<GroupReply>> execute)
+    {
+        var passing = new CommandBatchWriter();
+        List<bool> areRefused = Sort(request.Batch.Span, limits, passing);
+        GroupReply reply = passing.Count == 0
+            ? new GroupReply(GroupReplyStatus.Answered, new AnswerBatchWriter().ToArray())
+            : await execute(request with { Batch = passing.ToArray() });
+        if (reply.Status != GroupReplyStatus.Answered || passing.Count == areRefused.Count) return reply;
+
+        var given = new AnswerBatchReader(reply.Answers.Span);
+        var all = new AnswerBatchWriter();
+        foreach (bool isRefused in areRefused)
+        {
+            if (isRefused) all.Add(AnswerStatus.Busy);
+            else all.AddAll(given.TakeSlice(1));
+        }
+        return reply with { Answers = all.ToArray(), Reason = reason };
+    }
+
+    /// <summary>Whether a well-formed operation brings a value. The steps that finish a transaction bring
+    /// none.</summary>
+    public static bool StoresValue(ReadOnlySpan<byte> bytes, StoreLimits limits)
+    {
+        ParsedOperation operation = ParsedOperation.Parse(bytes, limits, out _);
+        if (operation.Kind == OperationKind.Load) return true;
+        if (operation.Kind != OperationKind.Batch && !Operation.HasContent(operation.Kind)) return operation.HasValue;
+        var writes = new ByteReader(operation.Writes);
+        ParsedOperation write = default;
+        for (long i = 0; i < operation.Number && !write.HasValue; i++)
+            ParsedOperation.TryReadTransactionWrite(ref writes, limits, ref write);
+        return write.HasValue;
+    }
+
+    private static List<bool> Sort(ReadOnlySpan<byte> batch, StoreLimits limits, CommandBatchWriter passing)
+    {
+        List<bool> areRefused = [];
+        var commands = new CommandBatchReader(batch);
+        while (commands.MoveNext())
+        {
+            areRefused.Add(StoresValue(commands.Operation, limits));
+            if (areRefused[^1]) continue;
+            if (commands.Session.IsNone) passing.AddUnsessioned(commands.Operation);
+            else passing.Add(commands.Session, commands.Sequence, commands.FirstUnacknowledged, commands.Operation);
+        }
+        return areRefused;
+    }
+}
