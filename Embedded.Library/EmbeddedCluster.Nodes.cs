@@ -71,6 +71,11 @@ public sealed partial class EmbeddedCluster
         return Task.CompletedTask;
     }, cancellationToken);
 
+    /// <summary>An isolated node must not conduct a recovery: it would take all others for lost.</summary>
+    private Task<GroupReply> RecoverAsync(RecoverRequest request) =>
+        _nodes.Values.Where(node => node.CanRecover && !_network.IsIsolated(node.Name)).MinBy(node => node.Name)
+            ?.RecoverAsync(request) ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+
     /// <summary>Why a node does not run, and what to do; null if nothing is wrong with its data.</summary>
     private string? ProblemOf(NodeName node, bool wasRemoved = false) => _nodes.ContainsKey(node)
         ? null
@@ -87,7 +92,8 @@ public sealed partial class EmbeddedCluster
     /// <summary>Whether the nodes that are up list a node as a member of the cluster.</summary>
     private bool IsMember(NodeName node) => MembersNow().Contains(node);
 
-    private NodeName[] MembersNow() => [.. _nodes.Values.Where(node => node.Formed.IsCompletedSuccessfully)
+    private NodeName[] MembersNow() => [.. _nodes.Values
+        .Where(node => node.Formed.IsCompletedSuccessfully && node.Refusal is null)
         .SelectMany(node => node.Directory.Nodes).Select(node => node.Name).Distinct()];
 
     private async Task<bool> WasRemovedAsync(NodeName node, CancellationToken cancellationToken)

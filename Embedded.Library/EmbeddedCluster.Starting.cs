@@ -189,6 +189,7 @@ public sealed partial class EmbeddedCluster
             IsMeasured = true,
             NodesOnDisk = _options.OpenStorage is null ? () => _nodes.Count : null,
         }, _ => Task.FromResult(opened.Storage), _network.For(name));
+        if (_options.StartsWithoutMajority) node.StopWaitingForOthers();
         _nodes[name] = node;
         _network.Attach(node);
         return node;

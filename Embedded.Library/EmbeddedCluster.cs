@@ -120,6 +120,7 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
 
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
+        if (StoreNode.FindRecoverRequest(request) is { } recover) return await RecoverAsync(recover);
         // The routes do not contain the meta group; only nodes know where it is.
         if (group == GroupId.Meta) LearnRoutes();
         if (_routes!.Leaders.Pick(group) is not { } node) return GroupReply.Of(GroupReplyStatus.Unavailable);

@@ -40,11 +40,17 @@ internal sealed class EmbeddedArguments
     private readonly Option<bool> _noFlush = new("--no-fsync") { Description =
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
 
+    private readonly Option<bool> _withoutMajority = new("--without-majority")
+    {
+        Description = "Start even if most nodes have lost their data, so that 'recover' can be used."
+    };
+
     public EmbeddedArguments() => Root =
         new RootCommand("Orleans.Raft, embedded: a durable cluster in one process, with a shell.")
     {
         _data, _nodes, _groups, _splitAt, _zones, _replicas, _splitSize, _mergeSize, _goneAfter, _moves, _noBalance,
-        _noFlush, NoColor, Verbose,
+        _noFlush,
+        _withoutMajority, NoColor, Verbose,
     };
 
     public RootCommand Root { get; }
@@ -76,6 +82,7 @@ internal sealed class EmbeddedArguments
             },
         },
         FlushToDisk = !parsed.GetValue(_noFlush),
+        StartsWithoutMajority = parsed.GetValue(_withoutMajority),
         LoggerFactory = loggers,
     };
 

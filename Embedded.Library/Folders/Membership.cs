@@ -12,7 +12,12 @@ internal sealed class Membership
     /// <param name="witnesses">At least one, all of one cluster.</param>
     public Membership(OpenedNode[] witnesses)
     {
-        _witnesses = witnesses;
+        // The folders of expelled nodes know nothing of the recovery, however many of them are back.
+        var expelled = witnesses.SelectMany(witness => witness.Record!.Expelled).Select(node => node.Store).ToHashSet();
+        _witnesses = witnesses = Array.FindAll(witnesses, witness => !expelled.Contains(witness.Storage.StoreId));
+        if (witnesses.Length == 0)
+            throw new FormationException("The nodes' folders come from different recoveries of one store. Keep the " +
+                "folders of one recovery, and move the others away.");
         Latest = witnesses.Select(witness => witness.Record!).MaxBy(record => record.Meta?.ConfigVersion ?? 0)!;
         Nodes = [.. witnesses.SelectMany(witness => witness.Record!.Members).Select(member => member.Name).Distinct()
             .Where(IsMember).Order()];

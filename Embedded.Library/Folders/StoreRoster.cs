@@ -15,13 +15,16 @@ internal sealed record StoreRoster(
     /// <summary>The nodes that cannot start.</summary>
     public IReadOnlyList<LostNode> Lost { get; init; } = [];
 
+    /// <summary>Whether one node is enough.</summary>
+    public bool StartsWithoutMajority { get; init; }
+
     private int Majority => (Members.Count / 2) + 1;
 
     /// <summary>Throws unless a majority of the nodes is present, or a majority of the meta group's voters: these can
     /// replace the other nodes.</summary>
     public void RequireEnough(IReadOnlyCollection<NodeName> present, IEnumerable<LostNode> lost)
     {
-        if (Members.Count(present.Contains) >= Majority) return;
+        if (Members.Count(present.Contains) >= (StartsWithoutMajority ? 1 : Majority)) return;
         if (Formation is not null)
         {
             NodeName[] voters = [.. (Formation.Meta ?? MetaGroup.FormedBy(Formation)).Replicas
@@ -35,7 +38,8 @@ internal sealed record StoreRoster(
     private Exception Refusal(LostNode[] lost) => Refusal(lost,
         $"The store in {Root} cannot start: {Members.Count - lost.Length} of its {Members.Count} nodes can be used, and it "
         + $"takes {Majority}. Its data was not changed. {Causes(lost)} Mend that, or put back what is missing, and start "
-        + "again. What is lost on most nodes is lost for good: to begin with an empty store, choose another data directory.");
+        + "again. If it is lost for good, start with --without-majority and say 'recover all' to go on with what is " +
+        "left; to begin with an empty store, choose another data directory.");
 
     /// <summary>Makes the exception for a new store whose folders hold the remains of another store or other
     /// files.</summary>

@@ -110,6 +110,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
         var roster = new StoreRoster(folders.Root, members.Latest, members.Nodes, _opened.Values)
         {
             Lost = [.. _lost.Values.Where(node => members.Nodes.Contains(node.Name))],
+            StartsWithoutMajority = options.StartsWithoutMajority,
         };
         roster.RequireEnough(_opened.Keys, roster.Lost);
         RequireSameGroups(members.Latest);

@@ -39,6 +39,10 @@ public sealed record EmbeddedOptions
     /// writes. Default true.</summary>
     public bool FlushToDisk { get; init; } = true;
 
+    /// <summary>Whether the store starts even if most nodes have lost their data, so that it can be sent a
+    /// <see cref="RecoverRequest"/>. Default false.</summary>
+    public bool StartsWithoutMajority { get; init; }
+
     public ReplicaOptions Replica { get; init; } = new();
 
     /// <summary>How the cluster looks after itself. A new cluster's groups have

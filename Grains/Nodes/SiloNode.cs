@@ -90,6 +90,9 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>Whether another silo has opened the storage: then this node cannot work any more.</summary>
     internal bool IsFenced => _store?.Storage.Failure is FencedException;
 
+    /// <summary>Whether this is a slot that a recovery has expelled. Its silo goes on with the other slots.</summary>
+    internal bool IsExpelledSlot => Options.Slots is not null && _store?.Refusal is not null;
+
     /// <summary>The node, once the cluster has formed; else null.</summary>
     internal StoreNode? FormedStore => _store is { Formed.IsCompletedSuccessfully: true } store ? store : null;
 

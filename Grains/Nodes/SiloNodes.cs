@@ -50,13 +50,15 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// <summary>Why clients should rather go elsewhere; null while every replica of this silo leads or follows a
     /// leader.</summary>
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
-        : Hosted.Select(node => node.WhyNotReady).FirstOrDefault(why => why is not null)
+        : Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
+            .FirstOrDefault(why => why is not null)
             ?? (_serving.Task.IsCompletedSuccessfully ? null : $"{SiloName} starts");
 
     /// <summary>Why this silo cannot work again until it is restarted; null while it works. A slot that another silo
     /// has opened is no such reason.</summary>
-    public string? WhyNotLive => Hosted.Where(node => !node.IsFenced).Select(node => node.WhyNotLive)
-        .FirstOrDefault(why => why is not null) ?? _serving.Task.Exception?.InnerException?.Message;
+    public string? WhyNotLive => Hosted.Where(node => !node.IsFenced && !node.IsExpelledSlot)
+        .Select(node => node.WhyNotLive).FirstOrDefault(why => why is not null)
+        ?? _serving.Task.Exception?.InnerException?.Message;
 
     /// <summary>Whether this silo hands over its leadership because it is about to stop.</summary>
     public bool IsLeaving { get; private set; }
@@ -70,7 +72,8 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     {
         get
         {
-            foreach ((_, SiloNode node) in _nodes) if (node.FormedStore is { } store) return store;
+            foreach ((_, SiloNode node) in _nodes)
+                if (node.FormedStore is { } store && !node.IsExpelledSlot) return store;
             return null;
         }
     }
@@ -148,6 +151,11 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         _nodes.TryRemove(slot, out _);
         await node.DisposeAsync();
     }
+
+    /// <summary>Lets a node of this silo conduct a recovery. Without one, the client tries another gateway.</summary>
+    internal Task<GroupReply> RecoverAsync(RecoverRequest request) =>
+        Hosted.Select(node => node.Store).FirstOrDefault(store => store is { CanRecover: true })?.RecoverAsync(request)
+        ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
 
     internal void NoteServing() => _serving.TrySetResult();
 

@@ -18,7 +18,8 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
     {
         if (routes.Known is not { } known) return new ClusterViewMessage(null, []);
         SiloViewMessage[] views = await Task.WhenAll(known.Formation.Members.Select(n => ViewOfAsync(n.Name)));
-        return new ClusterViewMessage(known.Formation.Encode(), views);
+        // Clients of version 0.1.0 cannot read a record with expelled nodes.
+        return new ClusterViewMessage((known.Formation with { Expelled = [] }).Encode(), views);
     }
 
     private async Task<SiloViewMessage> ViewOfAsync(NodeName node)

@@ -183,7 +183,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         if (nodes.Serving.IsCompleted || routes.Known is null) return;
         foreach (SlotRow row in places.Table.Slots)
         {
-            if (row.Holder != _self) continue;
+            if (row.Holder != _self || nodes.Find(new NodeName(row.Slot)) is { IsExpelledSlot: true }) continue;
             if (nodes.Find(new NodeName(row.Slot)) is not { Serving: { IsCompleted: true } serving }) return;
             if (serving.IsFaulted) nodes.NoteCannotServe(serving.Exception!.InnerException!);
         }

@@ -23,6 +23,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
 
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
+        if (StoreNode.FindRecoverRequest(request) is { } recover) return await nodes.RecoverAsync(recover);
         // A slot learns only from its storage that another silo has opened it, so a lease proves nothing.
         if (nodes.Options.Slots is not null && request.Kind == RequestKind.LeaseRead)
             request = request with { Kind = RequestKind.LinearizableRead };

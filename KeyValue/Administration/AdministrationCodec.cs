@@ -28,6 +28,7 @@ public static class AdministrationCodec
         SwitchBalance = 10,
         BalanceStatus = 11,
         MergeGroups = 12,
+        Recover = 13,
     }
 
     public static byte[] Encode(AdministrationRequest request)
@@ -80,6 +81,12 @@ public static class AdministrationCodec
             buffer.Texts(balance.UnderWay);
             buffer.Texts(balance.Recent);
         }
+        // Programs of version 0.1.0 never ask for a plan, so they never get these bytes.
+        if (answer.Recovery is { } plan)
+        {
+            buffer.Texts(plan.Lines);
+            buffer.Text(plan.Consent);
+        }
         return buffer.ToArray();
     }
 
@@ -108,6 +115,9 @@ public static class AdministrationCodec
             Nodes = nodes,
             Balance = balance,
         };
+        if (reader.IsAtEnd) return true;
+        if (!reader.TryTexts(out string[] lines) || !reader.TryText(out string consent)) return false;
+        answer = answer with { Recovery = new RecoveryPlan(lines, consent) };
         return reader.IsAtEnd;
     }
 
@@ -125,6 +135,7 @@ public static class AdministrationCodec
         RemoveNodeRequest => Kind.RemoveNode,
         ReplaceNodeRequest => Kind.ReplaceNode,
         SwitchBalanceRequest => Kind.SwitchBalance,
+        RecoverRequest => Kind.Recover,
         _ => throw new InvalidOperationException($"{request.GetType().Name} has no encoding."),
     };
 
@@ -154,6 +165,11 @@ public static class AdministrationCodec
             case RemoveNodeRequest remove: buffer.Name(remove.Node); break;
             case ReplaceNodeRequest replace: buffer.Name(replace.Node); break;
             case SwitchBalanceRequest balance: buffer.Flag(balance.On); break;
+            case RecoverRequest recover:
+                buffer.Flag(recover.Group is not null);
+                if (recover.Group is { } group) buffer.Varint(group.Value);
+                if (recover.Consent is { } consent) buffer.Text(consent);
+                break;
         }
     }
 
@@ -193,8 +209,18 @@ public static class AdministrationCodec
                 return reader.TryName(out NodeName old) ? new ReplaceNodeRequest(old) : null;
             case Kind.SwitchBalance:
                 return reader.TryFlag(out bool on) ? new SwitchBalanceRequest(on) : null;
+            case Kind.Recover: return ReadRecover(ref reader);
             default: return null;
         }
+    }
+
+    private static RecoverRequest? ReadRecover(ref ByteReader reader)
+    {
+        GroupId group = default;
+        if (!reader.TryFlag(out bool hasGroup) || (hasGroup && !reader.TryGroup(out group))) return null;
+        var request = new RecoverRequest(hasGroup ? group : null);
+        if (reader.IsAtEnd) return request;
+        return reader.TryText(out string consent) ? request with { Consent = consent } : null;
     }
 
     private static void Write(ByteBuffer buffer, GroupOverview group)

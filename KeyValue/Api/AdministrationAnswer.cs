@@ -29,6 +29,9 @@ public sealed record AdministrationAnswer(AdministrationStatus Status, string Te
 
     /// <summary>For a <see cref="BalanceStatusRequest"/>: what the controller is doing.</summary>
     public BalanceOverview? Balance { get; init; }
+
+    /// <summary>For a <see cref="RecoverRequest"/> without consent: what a recovery would do.</summary>
+    public RecoveryPlan? Recovery { get; init; }
 }
 
 /// <summary>A group as the controller knows it.</summary>
@@ -72,3 +75,8 @@ public sealed record NodeOverview(NodeName Name, string Zone, NodeState State, i
 /// <param name="UnderWay">The unfinished moves and merges, each with its reason.</param>
 /// <param name="Recent">The last decisions, newest first, with the reason of each.</param>
 public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, IReadOnlyList<string> Recent);
+
+/// <summary>What a recovery would do, and what may be missing afterwards.</summary>
+/// <param name="Lines">The plan in words.</param>
+/// <param name="Consent">Stands for this plan's losses. A recovery that would lose more is refused.</param>
+public sealed record RecoveryPlan(IReadOnlyList<string> Lines, string Consent);

@@ -66,3 +66,10 @@ public sealed record SwitchBalanceRequest(bool On) : AdministrationRequest;
 
 /// <summary>Asks what the controller is doing, and why.</summary>
 public sealed record BalanceStatusRequest : AdministrationRequest;
+
+/// <summary>Lets a group that has lost its majority for good go on from the best copy left. Nodes that do not answer
+/// are expelled from the cluster. A group that has a majority is refused.</summary>
+/// <param name="Group">Null: every group without a majority, including the meta group.</param>
+/// <param name="Consent">Null only asks for <see cref="AdministrationAnswer.Recovery"/>. To carry out that plan and
+/// accept its loss, pass its <see cref="RecoveryPlan.Consent"/>.</param>
+public sealed record RecoverRequest(GroupId? Group, string? Consent = null) : AdministrationRequest;

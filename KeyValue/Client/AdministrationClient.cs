@@ -35,11 +35,14 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                     + "Use the program of that version.");
             // Whether it took effect is not known.
             if (reply.Status == GroupReplyStatus.Unknown) request = request with { IsRepeat = true };
-            if (time.GetElapsedTime(start) >= timeout)
-                throw new UnavailableException("The cluster's controller did not answer: the meta group has no leader, "
-                    + "or it cannot be reached. Check that most of the nodes of g0 are up; groups go on without it.");
+            if (time.GetElapsedTime(start) >= timeout) throw NoAnswer(request);
             if (!reply.IsRedirect || ++redirects % 2 == 0)
                 await Task.Delay(RetryInterval, time, cancellationToken);
         }
     }
+
+    private static UnavailableException NoAnswer(AdministrationRequest request) => new(request is RecoverRequest
+        ? "No node that has its data answered. Ask a silo of version 0.2.0 or later that runs such a node."
+        : "The cluster's controller did not answer: the meta group has no leader, or it cannot be reached. Check " +
+            "that most of the nodes of g0 are up; groups go on without it. If they are lost, see 'help recover'.");
 }

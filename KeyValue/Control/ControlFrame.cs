@@ -31,6 +31,7 @@ internal static partial class ControlFrame
         StepsReply = 8,
         Introduction = 9,
         SpaceNotice = 10,
+        Recovery = 11,
     }
 
     private enum OrderKind : byte
@@ -71,6 +72,7 @@ internal static partial class ControlFrame
             case Introduction introduction: Write(buffer, introduction); break;
             case Dismissal dismissal: Write(buffer, dismissal); break;
             case SpaceNotice notice: Write(buffer, notice); break;
+            case RecoveryMessage recovery: Write(buffer, recovery); break;
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
@@ -108,6 +110,7 @@ internal static partial class ControlFrame
             Kind.StepsReply => ReadStepsReply(ref reader),
             Kind.Introduction => ReadIntroduction(ref reader),
             Kind.SpaceNotice => ReadSpaceNotice(ref reader),
+            Kind.Recovery => ReadRecovery(ref reader),
             _ => null,
         };
         if (message is null)

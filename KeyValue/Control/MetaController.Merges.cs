@@ -48,6 +48,8 @@ internal sealed partial class MetaController
             if (merge.Row.Phase == MergePhase.Running) merge.OrderedAt ??= now;
             MergeView view = registry.ViewOf(merge, now);
             MergeStep step = MergeProcess.Next(merge.Row, view, options.Placement.MergeWithin, node.Faults);
+            if (merge.Row.Phase == MergePhase.Abandoned && registry.MergedInto(merge.Row.Source) is not null)
+                step = new MergeStep(MergeAction.End, $"a recovery has replaced {merge.Row.Source}");
             merge.WaitsFor = step.Action == MergeAction.Wait ? step.Text : null;
             Note(Describe(merge.Row, step), round);
             goesOn = Take(registry, merge, step, now);

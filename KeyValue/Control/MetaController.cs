@@ -185,7 +185,8 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
     {
         try
         {
-            if (_registry is null) await TakeOverAsync();
+            if (Interlocked.Exchange(ref _repairs, null) is { } rows) await RepairAsync(rows);
+            else if (_registry is null) await TakeOverAsync();
             else await DecideAsync();
             _failures = 0;
             _lastFailure = null;
@@ -405,6 +406,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
         _lastRound = [];
         _toldLevel = -1;
         _refusals.Clear();
+        _repairs = null;
     }
 }
 

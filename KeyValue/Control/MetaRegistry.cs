@@ -300,7 +300,7 @@ internal sealed partial class MetaRegistry
     /// <summary>Whether another group has a newer range that overlaps this one.</summary>
     private bool IsOverruled(GroupDescriptor told) => told.Group != GroupId.Meta && _groups.Values.Any(other =>
         other.Descriptor.Group != told.Group && other.Descriptor.Group != GroupId.Meta
-        && other.Descriptor.RangeVersion > told.RangeVersion && Overlap(other.Descriptor, told));
+        && other.Descriptor.RangeVersion > told.RangeVersion && other.Descriptor.Overlaps(told.Start, told.End));
 
     private void SetGroup(GroupEntry entry, GroupDescriptor descriptor)
     {
@@ -314,10 +314,4 @@ internal sealed partial class MetaRegistry
             _unwritten.Add(MetaRows.PutNextGroup(NextGroup));
         }
     }
-
-    private static bool Overlap(GroupDescriptor left, GroupDescriptor right) =>
-        IsBelow(left.Start, right.End) && IsBelow(right.Start, left.End);
-
-    private static bool IsBelow(byte[] start, byte[] end) =>
-        end.Length == 0 || start.AsSpan().SequenceCompareTo(end) < 0;
 }

@@ -50,6 +50,15 @@ internal sealed class NodeAgent
         }
     }
 
+    /// <summary>The term of the latest controller that this node has heard. It ignores earlier ones.</summary>
+    public Term ControllerTerm
+    {
+        get
+        {
+            lock (_lock) return _controller;
+        }
+    }
+
     /// <summary>A group has changed: the controller should hear of it soon.</summary>
     public void NoteChange()
     {

@@ -115,6 +115,8 @@ internal sealed class ClusterFormation(
         {
             switch (FormationMessage.Decode(frame))
             {
+                case var any when folders.TurnAwayIfExpelled(any.Store): break;
+                case FolderExpelled expelled: folders.Receive(expelled); break;
                 case FormationHello hello: HandleHello(hello); break;
                 case FormationDecided decided: HandleDecided(decided); break;
                 case FormationRefused refused: HandleRefused(refused); break;
@@ -288,8 +290,8 @@ internal sealed class ClusterFormation(
         }
         lock (_lock) _record = record;
         FormationLog.Formed(logger, self, record.Cluster, record.Nodes.Count, record.Groups.Count);
-        // The node that decided tells the others.
-        if (record.Nodes[0].Name == self)
+        // The node that decided tells the others. A later node of its name must not: some of them may have left.
+        if (record.Nodes[0] == new FormationNode(self, storage.StoreId))
         {
             byte[] decided = new FormationDecided(self, storage.StoreId, record.Encode()).Encode();
             foreach (FormationNode peer in record.Nodes)

@@ -26,7 +26,7 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 /// <param name="now">The time by the node's own clock.</param>
 /// <param name="newId">Random, never the same twice.</param>
-internal sealed class FolderGuard(NodeName self, INodeStorage storage, INetwork network, TimeSpan patience,
+internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, INetwork network, TimeSpan patience,
     FaultPoints faults, ILogger logger, Func<TimeSpan> now, Func<ulong> newId)
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(200);
@@ -273,8 +273,8 @@ internal sealed class FolderGuard(NodeName self, INodeStorage storage, INetwork 
             [.. noted.Where(peer => areMost || time - peer.NotedAt >= patience).Select(peer => peer.Node.Name)];
         _speaksWithAll = _speaksWith.Count == _peers.Count;
         // A cluster that one node formed has single replicas, too, but gets more as it grows.
-        bool mayBeAlone = _record!.Nodes.Count > 1 && _record.Groups.All(group => group.Replicas.Count == 1)
-            && time - _beganAt >= patience;
+        bool hasSingleReplicas = _record!.Nodes.Count > 1 && _record.Groups.All(group => group.Replicas.Count == 1);
+        bool mayBeAlone = (hasSingleReplicas || _isLastOne) && time - _beganAt >= patience;
         if (_speaksWith.Count > 0 || mayBeAlone) _accepted.TrySetResult();
     }
 
@@ -384,7 +384,7 @@ internal sealed class FolderGuard(NodeName self, INodeStorage storage, INetwork 
     {
         var others = _peers.Values.Where(peer => _heard.ContainsKey(peer.Node.Store))
             .ToDictionary(peer => peer.Node.Store, peer => _heard[peer.Node.Store].Life);
-        bool isNothing = _lives.Count == 0 && others.Count == 0;
+        bool isNothing = _lives.Count == 0 && others.Count == 0 && _refusal is null;
         return isNothing ? _record!.Encode() : new FolderMemory(_lives, _refusal ?? "", others).Encode(_record!);
     }
 

@@ -28,6 +28,7 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
             FormationRefused => 3,
             FolderTold => 4,
             FolderAnswer => 5,
+            FolderExpelled => 6,
             _ => 0,
         }));
         writer.Write(From.Value);
@@ -46,6 +47,7 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
                 writer.Write(answer.Written);
                 writer.Write(answer.IsOlder);
                 break;
+            case FolderExpelled expelled: writer.Write(expelled.Expelled.Value.ToByteArray()); break;
             default: throw new InvalidOperationException($"{GetType().Name} has no encoding.");
         }
         writer.Flush();
@@ -79,6 +81,7 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
             4 => new FolderTold(from, store, new FolderHistory(FolderMemory.ReadLives(reader), reader.ReadUInt64())),
             5 => new FolderAnswer(from, store, reader.ReadUInt64(), reader.ReadUInt64(),
                 FormationCodec.ReadFlag(reader)),
+            6 => new FolderExpelled(from, store, new StoreId(FormationCodec.ReadGuid(reader))),
             _ => throw new InvalidDataException($"unknown kind {kind}"),
         };
         FormationCodec.RequireEnd(reader);
@@ -103,3 +106,6 @@ internal sealed record FolderTold(NodeName From, StoreId Store, FolderHistory Fo
 /// <param name="IsOlder">The folder is an older copy: more was written to it than it holds.</param>
 internal sealed record FolderAnswer(NodeName From, StoreId Store, ulong Life, ulong Written, bool IsOlder)
     : FormationMessage(From, Store);
+
+/// <summary>"The cluster was recovered without this store."</summary>
+internal sealed record FolderExpelled(NodeName From, StoreId Store, StoreId Expelled) : FormationMessage(From, Store);

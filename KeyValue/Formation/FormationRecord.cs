@@ -26,6 +26,9 @@ public sealed record FormationRecord(
     // Has the members, a flag that says whether the meta group follows, the meta group, and the first new group.
     private const byte VersionWithFirstNewGroup = 4;
 
+    // The expelled nodes, followed by a whole record of an earlier version. Written only if there are any.
+    private const byte VersionWithExpelled = 5;
+
     private readonly IReadOnlyList<FormationNode>? _members;
 
     /// <summary>The nodes that the cluster has now.</summary>
@@ -45,6 +48,10 @@ public sealed record FormationRecord(
     /// beginning.
     /// </summary>
     public uint? FirstNewGroup { get; init; }
+
+    /// <summary>The nodes that a recovery gave up as lost. Invariant: the list only grows, and none of these stores is
+    /// a member.</summary>
+    public IReadOnlyList<FormationNode> Expelled { get; init; } = [];
 
     /// <summary>The recorded store of a node; throws if the node is not of this cluster.</summary>
     public StoreId StoreOf(NodeName node) => TryGetStore(node, out StoreId store)
@@ -68,6 +75,11 @@ public sealed record FormationRecord(
     {
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes, Encoding.UTF8);
+        if (Expelled.Count > 0)
+        {
+            writer.Write(VersionWithExpelled);
+            WriteNodes(writer, Expelled);
+        }
         bool hasMembers = FirstNewGroup is not null || Meta is not null || !Members.SequenceEqual(Nodes);
         writer.Write(FirstNewGroup is not null ? VersionWithFirstNewGroup
             : Meta is not null ? VersionWithMeta
@@ -89,9 +101,11 @@ public sealed record FormationRecord(
     {
         using BinaryReader reader = FormationCodec.Open(FolderMemory.Decode(bytes.ToArray()).Record);
         byte version = reader.ReadByte();
+        FormationNode[] expelled = version == VersionWithExpelled ? [.. ReadNodes(reader)] : [];
+        if (expelled.Length > 0) version = reader.ReadByte();
         if (version is < Version or > VersionWithFirstNewGroup)
             throw new FormationException($"The formation record has version {version}; this program understands "
-                + $"{Version} to {VersionWithFirstNewGroup}.");
+                + $"{Version} to {VersionWithExpelled}.");
         var cluster = new ClusterId(FormationCodec.ReadGuid(reader));
         List<FormationNode> nodes = ReadNodes(reader);
         List<FormationNode> members = version >= VersionWithMembers ? ReadNodes(reader) : nodes;
@@ -109,6 +123,7 @@ public sealed record FormationRecord(
             Members = members,
             Meta = meta,
             FirstNewGroup = firstNewGroup,
+            Expelled = expelled,
         };
     });
 

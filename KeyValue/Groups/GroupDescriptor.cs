@@ -87,6 +87,10 @@ public sealed record GroupDescriptor(GroupId Group, byte[] Start, byte[] End, ul
         return startInside && (End.Length == 0 || (!end.IsEmpty && end.SequenceCompareTo(End) <= 0));
     }
 
+    /// <summary>Whether this group's range shares a key with another. An empty end is unbounded.</summary>
+    internal bool Overlaps(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        (end.IsEmpty || end.SequenceCompareTo(Start) > 0) && (End.Length == 0 || start.SequenceCompareTo(End) < 0);
+
     /// <summary>Encodes the descriptor for answers, snapshots and the formation record.</summary>
     public byte[] Encode()
     {

@@ -60,6 +60,18 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.IsUpgraded;
     }
 
+    /// <summary>For how long this node has run without a frame from another.</summary>
+    public TimeSpan SilenceOf(NodeName node)
+    {
+        lock (_lock) return _ran - Of(node).HeardAt;
+    }
+
+    /// <summary>Whether a node has said that it is alive, and has not been suspected since.</summary>
+    public bool Hears(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer is { WasAlive: true, IsSuspected: false };
+    }
+
     public bool IsSuspected(NodeName node)
     {
         lock (_lock) return Of(node).IsSuspected;
@@ -128,6 +140,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public TimeSpan HeardAt { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public bool WasAlive => _life is not null;
 
         public bool IsUpgraded => _sequence >= LivenessFrame.FirstSequence;
 

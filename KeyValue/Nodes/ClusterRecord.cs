@@ -46,6 +46,7 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
         FormationRecord record;
         lock (nodeLock)
         {
+            directory = new NodeDirectory([.. nodes.Except(Current.Expelled)]);
             record = Current with { Members = directory.Nodes, Meta = metaGroup };
             bool isSame = record.Members.SequenceEqual(Current.Members) && Equals(record.Meta, Current.Meta);
             if (isSame && !_isRecordInDoubt) return;
@@ -65,6 +66,21 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
             record = Current with { FirstNewGroup = Current.FirstNewGroup ?? nextGroup };
             if (record == Current && !_isRecordInDoubt) return;
             writing = RewriteRecord(record, Directory);
+        }
+        await writing;
+        NoteRecorded(record);
+    }
+
+    /// <summary>Stops exchanging messages with some nodes, for good. Durable on return.</summary>
+    public async Task ExpelAsync(IReadOnlyList<FormationNode> lost)
+    {
+        ValueTask writing;
+        FormationRecord record;
+        lock (nodeLock)
+        {
+            var directory = new NodeDirectory([.. Current.Members.Except(lost)]);
+            record = Current with { Members = directory.Nodes, Expelled = [.. Current.Expelled.Union(lost)] };
+            writing = RewriteRecord(record, directory);
         }
         await writing;
         NoteRecorded(record);

@@ -28,7 +28,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         }
         if (FindSender(header, record) is not { } sender)
         {
-            Refuse($"frame of cluster {header.Cluster} from store {header.From} to store {header.To}");
+            RefuseStranger("frame", header);
             return;
         }
         node.Liveness.Heard(sender);
@@ -49,7 +49,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         FrameHeader header = decoded.Header;
         if (status != FrameStatus.Ok) Refuse($"liveness frame: {status}");
         else if (FindSender(header, record) is not { } sender)
-            Refuse($"liveness frame of cluster {header.Cluster} from store {header.From} to store {header.To}");
+            RefuseStranger("liveness frame", header);
         else
         {
             node.Liveness.Heard(sender, decoded.BootNonce, decoded.Sequence);
@@ -64,10 +64,12 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         FrameStatus status = ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message);
         if (status != FrameStatus.Ok || message is null) Refuse($"control frame: {status}");
         else if (FindSender(header, record) is { } sender) meta.Take(sender, message);
+        // A dismissal would make an expelled node delete data that no other node may have.
+        else if (node.Folders.TurnAwayIfExpelled(header.From)) return;
         else if (IsForThis(header, record) && meta.FindRemoved(header.From) is { } removed)
             meta.TakeFromRemoved(removed, message);
         else if (!IsForThis(header, record) || !meta.TryTakeFromIntroduced(header.From, message))
-            Refuse($"control frame of cluster {header.Cluster} from store {header.From} to store {header.To}");
+            RefuseStranger("control frame", header);
     }
 
     /// <summary>
@@ -139,6 +141,10 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
     private bool WasFormedElsewhere(FormationRecord record, MessageAddress address) =>
         record.Groups.FirstOrDefault(group => group.Group == address.Group) is { } formed
         && formed.Replicas.Any(replica => replica.Id == address.To && replica.Node != node.Name);
+
+    private void RefuseStranger(string what, in FrameHeader header) => Refuse(
+        $"{what} of cluster {header.Cluster} from {(node.Folders.TurnAwayIfExpelled(header.From) ? "expelled " : "")}" +
+        $"store {header.From} to store {header.To}");
 
     private void RefuseAddress(NodeName sender, in MessageAddress address) =>
         Refuse($"message from {sender} for {address.Group}, {address.From} to {address.To}");

@@ -18,7 +18,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
     private readonly StoreNodeOptions _options;
     private readonly BoundedSender _sender;
 
-    // A sender of their own, so that the steps of transactions and notices never push out a report.
+    // A sender of their own, so that the steps of transactions and repairs never push out a report.
     private readonly BoundedSender _stepSender;
     private readonly TransactionResolver _resolver;
     private readonly MergeCourier _courier;
@@ -97,6 +97,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
         if (asked.Group != GroupId.Meta
             || !AdministrationCodec.TryDecodeRequest(request.Batch.Span, out AdministrationRequest decoded))
             return GroupReply.Of(GroupReplyStatus.Malformed);
+        if (decoded is RecoverRequest recover) return await _host.RecoverAsync(recover);
         GroupReply reply = await Controller.AdministerAsync(decoded);
         if (reply.Status != GroupReplyStatus.Unavailable) return reply;
         if (asked.Leader is not { } leader) return reply;
@@ -169,7 +170,8 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
     {
         byte[] frame =
             ControlFrame.Encode(new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store), message);
-        (message is StepsCall or StepsReply or SpaceNotice ? _stepSender : _sender).TrySend(to, frame);
+        bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage;
+        (isSideTraffic ? _stepSender : _sender).TrySend(to, frame);
     }
 
     public void Start(Func<Task> work) => _ = Task.Factory.StartNew(() => RunAndLogAsync(work),
@@ -366,7 +368,10 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
 
     // Under the lock.
     private bool IsNews(GroupDescriptor meta) => _isInDoubt || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
-        || (_members is { } members && !members.SequenceEqual(_host.Directory.Nodes));
+        || (_members is { } members && !WithoutExpelled(members).SequenceEqual(_host.Directory.Nodes));
+
+    private IEnumerable<FormationNode> WithoutExpelled(FormationNode[] nodes) =>
+        Formation.Expelled.Count == 0 ? nodes : nodes.Except(Formation.Expelled);
 
     private async Task RecordAsync()
     {
@@ -421,6 +426,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
             case StepsReply reply: _resolver.Receive(reply); break;
             case Dismissal dismissal: Agent.Receive(from, dismissal); break;
             case SpaceNotice notice: _host.Space.Shortages.Note(from, notice.State, Now); break;
+            case RecoveryMessage recovery: Start(() => _host.Recovery.TakeAsync(from, recovery)); break;
         }
     }
 }

@@ -14,6 +14,9 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
     private readonly SortedDictionary<GroupId, OwnReplica> _own = [];
     private readonly OpenReplicas _open = new();
 
+    // The group whose stored state a recovery is replacing. Guarded by the lock.
+    private GroupId? _rewritten;
+
     // A node that joined creates no replica until it has ruled out the ids that an earlier disk under its name may have
     // held.
     private volatile bool _mayCreate;
@@ -120,7 +123,7 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         {
             foreach (GroupDescriptor group in groups)
             {
-                if (_own.ContainsKey(group.Group)) continue;
+                if (group.Group == _rewritten || _own.ContainsKey(group.Group)) continue;
                 ReplicaId here = group.Replicas.FirstOrDefault(replica => replica.Node == node.Name).Id;
                 RuleOut(group.Group, new ReplicaId(here.IsNone ? group.HighestReplica.Value : here.Value - 1));
             }
@@ -155,7 +158,7 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         if (!_mayCreate) return;
         lock (nodeLock)
         {
-            if (_own.ContainsKey(group) || !_storage.FindReplica(group).MayOpen(replica)) return;
+            if (group == _rewritten || _own.ContainsKey(group) || !_storage.FindReplica(group).MayOpen(replica)) return;
             _own[group] = new OwnReplica(group, replica, Start: null);
         }
         ReplicasLog.Created(node.Logger, node.Name, group, replica);
@@ -170,7 +173,7 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         lock (nodeLock)
         {
             bool resets = node.Faults.Has(FaultPoint.SplitReplayResetsChild);
-            if (IsSettled(group, id) && !resets) return;
+            if (group == _rewritten || (IsSettled(group, id) && !resets)) return;
             live = _open.Find(group);
             if (_own.TryGetValue(group, out OwnReplica? own))
             {
@@ -185,6 +188,35 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         live?.Stop("it begins again, with the state that the split gave it");
         ReplicasLog.Begins(node.Logger, node.Name, group, id, start.Descriptor);
         options.ReplicaWanted?.Invoke(group);
+    }
+
+    /// <summary>Keeps a replica closed while its stored state is replaced, and has it opened afterwards. One call at a
+    /// time.</summary>
+    public async Task RewriteAsync(GroupId group, ReplicaId id, Func<Task> rewrite)
+    {
+        OwnReplica? own;
+        Replica? live;
+        lock (nodeLock)
+        {
+            _rewritten = group;
+            _own.Remove(group, out own);
+            live = _open.Find(group);
+            if (live is not null) _open.Remove(live);
+        }
+        live?.Stop("its group is being recovered");
+        try
+        {
+            await rewrite();
+        }
+        finally
+        {
+            lock (nodeLock)
+            {
+                _rewritten = null;
+                if (_storage.FindReplica(group).MayOpen(id)) _own[group] = own ?? new OwnReplica(group, id, null);
+            }
+            options.ReplicaWanted?.Invoke(group);
+        }
     }
 
     /// <inheritdoc cref="IReplicaHost.IsSettled"/>

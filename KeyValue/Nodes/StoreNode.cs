@@ -57,6 +57,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
         Space = new SpaceGuard(this, options);
+        Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
 
     public NodeName Name => _options.Name;

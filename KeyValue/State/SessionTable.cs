@@ -59,6 +59,9 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
         return id;
     }
 
+    /// <summary>Leaves ids unused, but at most half of those that remain.</summary>
+    public void SkipNumbers(uint count) => NextNumber += Math.Min(count, (uint.MaxValue - NextNumber) / 2);
+
     public void Add(Session session)
     {
         _sessions.Add(session.Id, session);

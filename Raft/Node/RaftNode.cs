@@ -149,6 +149,10 @@ public sealed partial class RaftNode
         return _log.Slice(first, CommitIndex, maxBytes);
     }
 
+    /// <summary>A copy of all entries after <see cref="LastApplied"/>, committed or not.</summary>
+    public LogEntry[] CopyUnapplied() =>
+        LastApplied < _log.LastIndex ? _log.Range(LastApplied.Next(), _log.LastIndex).ToArray() : [];
+
     /// <summary>Everything up to <paramref name="index"/> is applied to the state machine. An index a snapshot has
     /// overtaken is ignored.</summary>
     public void Applied(LogIndex index)

@@ -10,7 +10,7 @@ internal static class CommandTable
         new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(),
         new CompareAndSetCommand(), new ScanCommand(), new BatchCommand(), new TransactionCommand(),
         new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(),
-        new BackupCommand(), new RestoreCommand(), new CheckCommand(),
+        new BackupCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
         new GroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
         new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartCommand(),
         new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(), new HelpCommand(),

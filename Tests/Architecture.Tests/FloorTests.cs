@@ -8,7 +8,7 @@ public sealed class FloorTests
     [
         "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its words.
         "Requests", "Transport", "Liveness", "Replication",                      // One replica.
-        "Space", "Formation", "Placement", "Control", "Nodes",                   // The cluster.
+        "Space", "Formation", "Placement", "Control", "Recovery", "Nodes",       // The cluster.
         "Routing", "Client", "Maintenance",                                      // What applications call.
     ];
 

@@ -29,8 +29,9 @@ internal sealed class TemporaryCluster : IAsyncDisposable
                 HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
             Client = new KvClientOptions { Timeout = Patience },
         };
-        _cluster = await EmbeddedCluster.StartAsync(change is null ? options : change(options));
-        await _cluster.WaitForLeadersAsync();
+        options = change?.Invoke(options) ?? options;
+        _cluster = await EmbeddedCluster.StartAsync(options);
+        if (!options.StartsWithoutMajority) await _cluster.WaitForLeadersAsync();
         return _cluster;
     }
 

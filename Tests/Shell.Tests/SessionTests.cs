@@ -115,10 +115,9 @@ public sealed class SessionTests : IDisposable
             new ClusterStatus([], [], [new NodeStatus(new NodeName("a"), true, 1, 2, 3) { Health = health }]));
         const string Line = "health a version=0.2.0 disk_free_bytes= disk_reserve_bytes= slowest_flush_ms=1.5 " +
             "clock_offset_ms=-2000 certificate_end=2040-01-02T03:00:00Z notice=no\\x20TLS\n";
-        using var log = new StringWriter { NewLine = "\n" };
         Assert.Equal($"node a state=up log_bytes=1 snapshots=2 memory_bytes=3\n{Line}",
-            await RunAsync("status\nstatus --health\n", 0, new ShellOptions { Log = log }));
-        Assert.Equal(Line, log.ToString());
+            await RunAsync("status\nstatus --health\n", 0));
+        Assert.Equal(Line, _log.ToString().ReplaceLineEndings("\n"));
     }
 
     [Fact]

@@ -1,0 +1,43 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Letting the last node of a cluster start, and stopping the nodes that a recovery has expelled.</content>
+internal sealed partial class FolderGuard
+{
+    // When each expelled store was last told so. Guarded by the lock.
+    private readonly Dictionary<StoreId, TimeSpan> _turnedAway = [];
+    private volatile bool _isLastOne;
+
+    /// <summary>Lets the node start even if no other node answers. It still exchanges messages of groups only with
+    /// nodes that have checked its folder.</summary>
+    public void StopWaiting() => _isLastOne = true;
+
+    /// <summary>Tells the sender of a frame to stop if it was expelled. The frame must then be ignored.</summary>
+    public bool TurnAwayIfExpelled(StoreId sender)
+    {
+        NodeName name;
+        lock (_lock)
+        {
+            if (_record?.Expelled.Where(node => node.Store == sender).ToArray() is not [var expelled, ..]) return false;
+            if (_turnedAway.TryGetValue(sender, out TimeSpan last) && now() - last < AskAgainAfter) return true;
+            _turnedAway[sender] = now();
+            name = expelled.Name;
+        }
+        Send(name, new FolderExpelled(self, storage.StoreId, sender).Encode());
+        return true;
+    }
+
+    /// <summary>Stops this node for good if it is the expelled one. Its data stays as it is.</summary>
+    public void Receive(FolderExpelled message)
+    {
+        lock (_lock)
+        {
+            if (message.Expelled != storage.StoreId || _record is null || _refusal is not null) return;
+            _speaksWith = [];
+            _refusal = $"{self} was expelled: {message.From} says that the cluster was recovered without it. Its " +
+                "data must not be used again. Move that away and start it empty: it then joins as a new node.";
+        }
+        _ = StopAsync(_refusal);
+    }
+}

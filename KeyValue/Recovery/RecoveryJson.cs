@@ -1,0 +1,22 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>The bodies of a <see cref="RecoveryMessage"/>. They are rare, so JSON is fast enough.</summary>
+[JsonSerializable(typeof(NodeSurvey))]
+[JsonSerializable(typeof(RecoveryOrder))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, IgnoreReadOnlyProperties = true,
+    RespectNullableAnnotations = true, Converters = [typeof(DescriptorConverter)])]
+internal sealed partial class RecoveryJson : JsonSerializerContext;
+
+/// <summary>Keeps a descriptor in its own format.</summary>
+internal sealed class DescriptorConverter : JsonConverter<GroupDescriptor>
+{
+    public override GroupDescriptor Read(
+        ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        GroupDescriptor.Decode(reader.GetBytesFromBase64());
+
+    public override void Write(Utf8JsonWriter writer, GroupDescriptor value, JsonSerializerOptions options) =>
+        writer.WriteBase64StringValue(value.Encode());
+}

@@ -1,0 +1,148 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>The answer to a <see cref="RecoverRequest"/>, and the orders that go with it.</summary>
+internal sealed record RecoveryStep(AdministrationAnswer Answer, IReadOnlyList<RecoveryOrder> Orders);
+
+/// <summary>
+/// Finds the next step of a recovery, as a pure function of what the nodes hold. Nothing else records its progress, so
+/// after a crash the same request goes on where it stopped, on any node.
+/// </summary>
+internal sealed class RecoveryPlanner
+{
+    private const long VersionJump = 1L << 32;
+
+    private readonly ClusterRemains _remains;
+    private readonly RecoverRequest _request;
+    private readonly DateTimeOffset _now;
+    private readonly HashSet<string> _accepted;
+    private readonly List<Revival> _possible;
+    private readonly Revival[] _chosen;
+    private readonly FormationNode[] _lost;
+
+    // The range of the group that was asked for; null if all were, or if nobody knows it.
+    private readonly GroupDescriptor? _asked;
+
+    /// <param name="known">The map of the node that plans.</param>
+    public RecoveryPlanner(ClusterRemains remains, RangeMap known, RecoverRequest request, DateTimeOffset now)
+    {
+        _remains = remains;
+        _request = request;
+        _now = now;
+        _accepted = [.. request.Consent?.Split('\n') ?? []];
+        if (request.Group is { } group && group != GroupId.Meta)
+            _asked = known.Find(group) ?? remains.Meta.Groups.GetValueOrDefault(group);
+        _possible = FindRevivals();
+        _chosen = _possible.Exists(IsWanted) ? [.. _possible.Where(one => one.BorrowsData || IsWanted(one))] : [];
+        _lost = _chosen.Length > 0 ? [.. remains.Missing] : [];
+    }
+
+    private IEnumerable<string> Losses =>
+        _chosen.Select(revival => revival.Loss).Concat(_lost.Select(node => $"store {node.Store.Value}"));
+
+    public RecoveryStep Next()
+    {
+        RecoveryStep? work = FindWork();
+        if (_request.Consent is null) return work is null ? Answer(AdministrationStatus.Refused, WhyNot()) : Plan();
+        if (!_accepted.IsSupersetOf(Losses))
+            return Answer(AdministrationStatus.Refused, "The cluster has changed since the plan was made, so the " +
+                "recovery has stopped. Repeat it to see the new plan.");
+        if (work is not null) return work;
+        return _remains.Best.Values.FirstOrDefault(IsStarting) is { } starting
+            ? Answer(AdministrationStatus.UnderWay, $"{starting.Group} starts")
+            : Answer(AdministrationStatus.Done, "recovered");
+    }
+
+    private List<Revival> FindRevivals()
+    {
+        List<Revival> revivals = [];
+        HashSet<GroupId> usedIds = [.. _remains.Meta.Merged.Keys];
+        uint unused = _remains.UnusedGroup;
+        NodeName anyNode = _remains.Surveys[0].Node.Name;
+        foreach (GroupDescriptor range in _remains.Owners.Groups)
+        {
+            GroupCopy? copy = range.Group == GroupId.Meta ? null : _remains.Best[range.Group];
+            bool isAlive = copy is not null && _remains.IsAlive(copy.Group);
+            if (isAlive && !_remains.IsStranded(copy!)) continue;
+            // A group has one range, and a group that has a majority is never overwritten. A removed replica deletes
+            // itself once the groups that were split off from it are safe, so its data is saved before those.
+            GroupId id = copy is not null && !isAlive && !copy.Descriptor.HasLeft(copy.Replica, copy.Node)
+                && usedIds.Add(copy.Group) ? copy.Group : new GroupId(unused++);
+            revivals.Add(new Revival(id, range.Start, range.End, copy?.Node ?? anyNode, copy));
+        }
+        if (_remains.IsAlive(GroupId.Meta)) return revivals;
+        GroupCopy? meta = _remains.Best.GetValueOrDefault(GroupId.Meta);
+        return [.. revivals, new Revival(GroupId.Meta, [], [], meta?.Node ?? anyNode, meta)];
+    }
+
+    private bool IsWanted(Revival revival)
+    {
+        if (_request.Group is not { } group || _accepted.Contains(revival.Loss)) return true;
+        if (revival.Group == GroupId.Meta) return group == GroupId.Meta;
+        return revival.Copy?.Group == group
+            || (!_remains.IsAlive(group) && _asked?.Overlaps(revival.Start, revival.End) == true);
+    }
+
+    /// <summary>The order matters: no step destroys anything that a later one needs.</summary>
+    private RecoveryStep? FindWork()
+    {
+        // From here on the lost nodes cannot complete a majority with the remaining ones.
+        FormationNode[] expelled = [.. _lost, .. _remains.Expelled];
+        RecoveryOrder[] expelling = [.. _remains.Surveys.Where(survey => expelled.Except(survey.Expelled).Any())
+            .Select(survey => OrderFor(survey.Node.Name) with { Expel = expelled })];
+        if (expelling.Length > 0) return Answer(AdministrationStatus.UnderWay, "expelling the lost nodes", expelling);
+        if (Revive(revival => revival.BorrowsData, []) is { } borrowing) return borrowing;
+
+        MetaRow[] rows = MetaRepair.FindRows(_remains);
+        if (_remains.IsAlive(GroupId.Meta) && rows.Length > 0)
+        {
+            return Answer(AdministrationStatus.UnderWay, "telling the controller", [.. _remains.Copies[GroupId.Meta]
+                .Where(copy => copy.Leads).Select(leader => OrderFor(leader.Node) with { Rows = rows })]);
+        }
+        // The meta group comes last, so that no controller acts on rows from the past.
+        return Revive(revival => revival.Group != GroupId.Meta, []) ?? Revive(_ => true, rows);
+    }
+
+    private RecoveryStep? Revive(Func<Revival, bool> isDue, MetaRow[] rows)
+    {
+        // A new group has a higher id than the one that holds its data.
+        RecoveryOrder[] orders = [.. _chosen.Where(isDue).OrderByDescending(revival => revival.Group)
+            .GroupBy(revival => revival.Node)
+            .Select(here => OrderFor(here.Key) with { Revivals = [.. here], Rows = rows })];
+        string groups = string.Join(", ", _chosen.Where(isDue).Select(revival => revival.Group));
+        return orders.Length == 0 ? null : Answer(AdministrationStatus.UnderWay, $"recovering {groups}", orders);
+    }
+
+    private RecoveryOrder OrderFor(NodeName node)
+    {
+        // The clock covers a history of which no copy is left: no group takes a million versions in every second.
+        long seen = _remains.Best.Values.Select(copy => copy.LastVersion).DefaultIfEmpty().Max();
+        long version = Math.Max(seen + VersionJump, _now.ToUnixTimeMilliseconds() * 1000);
+        return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, version);
+    }
+
+    /// <summary>Whether a revived group does not serve yet, or still has failed replicas that a restart could bring
+    /// back. The controller deletes those.</summary>
+    private bool IsStarting(GroupCopy copy) => copy.Descriptor.Replicas is [var only] && only.Node == copy.Node
+        && (!copy.Leads
+            || (_remains.IsAlive(GroupId.Meta) && _remains.Surveys.Any(s => s.Failed.Contains(copy.Group))));
+
+    private RecoveryStep Plan()
+    {
+        string[] lines = [.. RecoveryText.Describe(_remains, _lost, _chosen, [.. _possible.Except(_chosen)])];
+        var plan = new RecoveryPlan(lines, string.Join('\n', Losses));
+        return new RecoveryStep(new AdministrationAnswer(AdministrationStatus.Done, "planned") { Recovery = plan }, []);
+    }
+
+    private string WhyNot() => _request.Group switch
+    {
+        null => "Every group has a majority: there is nothing to recover. Use 'node replace' for a lost node.",
+        { } group when _remains.IsAlive(group) =>
+            $"{group} has a majority, so it has lost nothing. Use 'node replace' for a lost node.",
+        { } group => $"There is no group {group} that owns keys; 'recover all' shows which groups need it.",
+    };
+
+    private static RecoveryStep Answer(AdministrationStatus status, string text, params RecoveryOrder[] orders) =>
+        new(new AdministrationAnswer(status, text), orders);
+}

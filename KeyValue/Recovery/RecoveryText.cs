@@ -1,0 +1,57 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Tells an administrator what a recovery would do, and what may be missing afterwards.</summary>
+internal static class RecoveryText
+{
+    /// <param name="others">What needs a recovery too, but was not asked for.</param>
+    public static IEnumerable<string> Describe(
+        ClusterRemains remains, FormationNode[] lost, Revival[] chosen, Revival[] others)
+    {
+        if (chosen.Length == 0) yield return "An earlier recovery is not finished. Finishing it loses nothing more.";
+        foreach (FormationNode node in lost)
+            yield return $"{node.Name} does not answer. It is expelled, and can never use its data again.";
+        foreach (Revival revival in chosen)
+        {
+            yield return Describe(revival);
+            foreach (NodeSurvey survey in remains.Surveys.Where(survey => survey.Failed.Contains(revival.Group)))
+                yield return $"  The replica on {survey.Node.Name} has failed and is not used; see 'status'.";
+            if (revival.Copy is { OpenTransactions: > 0 and int open })
+                yield return $"  It has {open} open transaction(s). One whose decision is lost is rolled back here.";
+        }
+        if (chosen.Any(revival => revival.Copy is null) && remains.Surveys.Any(survey => survey.Failed.Count > 0))
+            yield return "Failed replicas count as no copy, and are deleted. See 'status', and try a restart first.";
+        if (chosen.Any(revival => revival.Group != GroupId.Meta))
+            yield return "Where writes are missing, deleted keys can be back and transactions can be applied in part.";
+        if (others.Length == 0) yield break;
+        IEnumerable<string> names = others.Select(other =>
+            other.Copy is null && other.Group != GroupId.Meta ? Keys(other) : $"{other.Copy?.Group ?? other.Group}");
+        yield return $"Without a majority as well: {string.Join(", ", names)}. 'recover all' includes them.";
+    }
+
+    private static string Describe(Revival revival)
+    {
+        if (revival.Group == GroupId.Meta)
+        {
+            return "g0, the list of nodes and groups, " + (revival.Copy is null ? "is made again on" : "goes on from") +
+                $" {revival.Node}. May be missing: what 'node drain', 'move' and 'balance' last asked for.";
+        }
+        if (revival.Copy is not { } copy)
+            return $"No copy is left of {Keys(revival)}. ALL of them are missing; a new, empty group takes the range.";
+        return $"{copy.Group} goes on from {copy.Node}{(copy.Group == revival.Group ? "" : " as a new group")}, " +
+            $"which has {copy.Keys} keys and the log up to entry {copy.Last.Index.Value}. " +
+            $"May be missing: writes to {Keys(revival)} after version {copy.LastVersion}.";
+    }
+
+    private static string Keys(Revival revival) => (revival.Start, revival.End) switch
+    {
+        ([], []) => "all keys",
+        ([], var end) => $"the keys below {Quote(end)}",
+        (var start, []) => $"the keys from {Quote(start)} on",
+        var (start, end) => $"the keys from {Quote(start)} to below {Quote(end)}",
+    };
+
+    private static string Quote(byte[] key) => '"' + string.Concat(key.Select(b =>
+        (char)b is >= ' ' and <= '~' and not ('"' or '\\') ? $"{(char)b}" : $"\\x{b:x2}")) + '"';
+}

@@ -1,0 +1,63 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// All that one replica holds: its state with the rest of its log applied, and the groups which that rest splits off.
+/// A follower learns late that an entry is committed, so acknowledged writes are often among those entries.
+/// </summary>
+internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Term)
+{
+    /// <summary>Reads a replica without changing it; null if it has stopped.</summary>
+    public static async Task<List<ReplicaRemains>?> ReadAsync(Replica replica)
+    {
+        if (await replica.AskAsync<Capture>(static asked => Capture.Of(asked)) is not { } capture) return null;
+        var state = GroupState.From(capture.State, default);
+        List<ReplicaRemains> all = [];
+        foreach (LogEntry entry in capture.Entries)
+        {
+            if (state.Apply(entry, answers: null) is not { } splitOff) continue;
+            ReplicaId id = splitOff.Descriptor.Replicas.FirstOrDefault(r => r.Node == replica.Host.Name).Id;
+            Add(GroupState.From(splitOff, default), id, needsParent: true);
+        }
+        Add(state, replica.Id, capture.IsSplitOff);
+        return all;
+
+        void Add(GroupState of, ReplicaId id, bool needsParent) => all.Add(new ReplicaRemains(
+            new GroupCopy(replica.Host.Name, replica.Group, id, of.Descriptor, of.LastApplied)
+            {
+                Keys = of.KeyCount,
+                LastVersion = of.LastVersion,
+                OpenTransactions = of.Transactions.PreparedCount,
+                Merges = MergeMarks.Of(of.Merges),
+                MergePartner = of.Merges.Frozen?.Target ?? of.Merges.Incoming?.Source.Group ?? default,
+                NeedsParent = needsParent,
+                Leads = replica.Report is not null,
+            }, of, capture.Term));
+    }
+
+    /// <summary>All rows of a copy of the meta group.</summary>
+    public List<MetaRow> ReadRows()
+    {
+        List<MetaRow> rows = [];
+        while (true)
+        {
+            var scan = new ReadBatchWriter();
+            scan.AddScan(ColumnFamily.Default, rows.Count == 0 ? [] : [.. rows[^1].Key, 0], [], 0, reverse: false);
+            var answers = new AnswerBatchWriter();
+            State.Read(scan.ToArray(), answers, isStale: true);
+            OperationAnswer page = OperationAnswer.ReadAll(answers.ToArray())[0];
+            rows.AddRange(page.Rows.Select(row => new MetaRow(row.Key.ToArray(), row.Value.ToArray())));
+            if (!page.HasMore) return rows;
+        }
+    }
+
+    private readonly record struct Capture(GroupStateSnapshot State, LogEntry[] Entries, Term Term, bool IsSplitOff)
+    {
+        /// <summary>Null for the moment in which the core has taken a snapshot and the state has not.</summary>
+        public static Capture? Of(Replica replica) => replica.State.LastApplied.Index != replica.Core.LastApplied
+            ? null
+            : new Capture(replica.State.Snapshot(), replica.Core.CopyUnapplied(), replica.Core.Term,
+                replica.Snapshots.Taking.IsSplitOff);
+    }
+}

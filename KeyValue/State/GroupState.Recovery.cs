@@ -1,0 +1,36 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Going on from a copy that may lack the end of its group's history.</content>
+public sealed partial class GroupState
+{
+    /// <summary>More sessions than the lost entries can have opened.</summary>
+    private const uint SkippedSessions = 1 << 24;
+
+    /// <summary>
+    /// Turns this state into the first one of a recovered group. Every counter jumps over the numbers that the lost
+    /// entries may have handed out.
+    /// </summary>
+    /// <param name="group">Its range lies within this state's; all other rows are dropped.</param>
+    /// <param name="last">The entry that the new state stands for. Its term also becomes the transactions' epoch, so
+    /// no transaction from before can commit here any more.</param>
+    /// <param name="lastVersion">Versions go on above it.</param>
+    internal void Recover(GroupDescriptor group, EntryId last, long lastVersion)
+    {
+        for (int i = 0; i < _families.Length; i++)
+        {
+            if (group.End.Length > 0) _families[i].CutFrom(group.End);
+            if (group.Start.Length > 0) _families[i] = _families[i].CutFrom(group.Start);
+        }
+        TransactionsSnapshot open = Transactions.Snapshot().Within(group, Limits);
+        Transactions = new OpenTransactions();
+        Transactions.Add(open);
+        Transactions.RaiseEpoch((long)last.Term.Value);
+        _sessions.SkipNumbers(SkippedSessions);
+        Merges = group.Group == Descriptor.Group ? Merges with { Frozen = null, Incoming = null } : MergeState.None;
+        Raise(FeatureLevel.Highest, (ulong)lastVersion);
+        Change(group);
+        LastApplied = last;
+    }
+}

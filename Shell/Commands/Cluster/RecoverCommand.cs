@@ -1,0 +1,58 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+internal sealed class RecoverCommand : ShellCommand
+{
+    public override string Name => "recover";
+
+    public override string Usage => "recover GROUP|all [--accept-loss]";
+
+    public override string Summary => "Lets a group that lost its majority for good go on from the best copy left.";
+
+    public override string Details => """
+        Prints what it would do and what may be missing, and acts only with --accept-loss.
+        all is every group without a majority, including g0, which new nodes need to join.
+        Nodes that do not answer are expelled for good: first start every node that still has its data, and make sure
+        that the others are stopped. A group that has a majority is refused.
+        """;
+
+    public override IReadOnlyList<OptionSpec> Options { get; } = [new("accept-loss", TakesValue: false)];
+
+    public override (int Min, int Max) ArgumentCount => (1, 1);
+
+    public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
+        CancellationToken cancellationToken)
+    {
+        var request = new RecoverRequest(arguments[0].Equals("all"u8) ? null : Fields.Group(arguments[0]));
+        string command = $"recover {Fields.Typed(arguments[0])}";
+        RecoveryPlan plan = (await CompleteAsync(context, request, command, cancellationToken)).Recovery
+            ?? throw new ShellException("Unavailable", "the cluster made no plan; try again");
+        foreach (string line in plan.Lines) context.Output.Text(line);
+        if (!arguments.Has("accept-loss"))
+        {
+            context.Output.Line($"Nothing was changed. To do this, say: {command} --accept-loss");
+            return;
+        }
+        await context.Output.FlushAsync();
+        try
+        {
+            await CompleteAsync(context, request with { Consent = plan.Consent }, command, cancellationToken);
+        }
+        catch (Exception failure) when (failure is UnavailableException or OperationCanceledException)
+        {
+            throw new ShellException((failure as KeyValueException)?.Code ?? "Canceled",
+                $"{failure.Message} The recovery is not finished; repeat it, which is safe: {command} --accept-loss");
+        }
+        context.Output.Ok();
+    }
+
+    private static async Task<AdministrationAnswer> CompleteAsync(
+        ShellContext context, RecoverRequest request, string title, CancellationToken cancellationToken)
+    {
+        AdministrationAnswer? answer = null;
+        await context.Output.WithStepsAsync(title, async tell => answer =
+            await context.Administration.CompleteAsync(request, context.Options.TimeProvider, tell, cancellationToken));
+        return answer!;
+    }
+}

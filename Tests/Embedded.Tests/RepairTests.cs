@@ -1,0 +1,71 @@
+using System.Text;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Embedded.Tests;
+
+/// <summary>Tests <c>recover</c> and the health of nodes through the shell, on real folders.</summary>
+public sealed class RepairTests : IAsyncLifetime
+{
+    private static readonly string[] Lost = ["node-1", "node-2"];
+
+    private readonly TemporaryCluster _temporary = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _temporary.DisposeAsync();
+
+    [Fact]
+    public async Task A_store_goes_on_from_its_last_folder_and_the_lost_folders_are_not_used_again()
+    {
+        await StartAsync();
+        await RunAsync("kill node-2\nput a old\nput b kept");
+        await _temporary.StopAsync();
+        foreach (string node in Lost) Directory.Move(FolderOf(node), FolderOf($".{node}"));
+        Assert.Contains("--without-majority",
+            (await Assert.ThrowsAsync<FormationException>(() => StartAsync())).Message);
+
+        await StartAsync(withoutMajority: true);
+        Assert.EndsWith("Nothing was changed. To do this, say: recover g1 --accept-loss\n",
+            await RunAsync("recover g1"));
+        Assert.Matches(@"(?s)g1 goes on from node-3, which has 2 keys.*\nOK\nOK\n$",
+            await RunAsync("recover all --accept-loss\nput a new"));
+        await _temporary.StopAsync();
+
+        foreach (string node in Lost) Directory.Move(FolderOf($".{node}"), FolderOf(node));
+        await StartAsync();
+        Assert.Matches("^new\nERR Refused: .*node-1 was removed", await RunAsync("get a\nstart node-1", exitCode: 1));
+        foreach (string node in Lost) Directory.Delete(FolderOf(node), recursive: true);
+        await RunAsync("node add node-1\nnode add node-2");
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        while ((await _temporary.Cluster.AdministerAsync(new ListGroupsRequest())).Groups[0].Descriptor.Replicas
+            .Count(replica => replica.Role == ReplicaRole.Voter) < 3) await Task.Delay(20, deadline.Token);
+        Assert.Equal("OK\nnew\nkept\n", await RunAsync("kill node-3\nget a\nget b"));
+        Assert.Matches(@"^(health node-[12] version=\d\S+ disk_free_bytes=\d+ disk_reserve_bytes=\d+ " +
+            @"slowest_flush_ms=\d+\.\d clock_offset_ms=0 certificate_end=\n){2}$", await RunAsync("status --health"));
+    }
+
+    private string FolderOf(string node) => Path.Combine(_temporary.Directory, node);
+
+    private Task<EmbeddedCluster> StartAsync(bool withoutMajority = false) => _temporary.StartAsync(given => given with
+    {
+        Groups = 1,
+        StartsWithoutMajority = withoutMajority,
+        Controller = new ControllerOptions
+        {
+            ReportInterval = TimeSpan.FromMilliseconds(100),
+            DecisionInterval = TimeSpan.FromMilliseconds(100),
+        },
+    });
+
+    private async Task<string> RunAsync(string lines, int exitCode = 0)
+    {
+        EmbeddedCluster cluster = _temporary.Cluster;
+        using var output = new MemoryStream();
+        int code = await new ShellSession(cluster.Client, cluster, cluster, cluster, new ShellOptions())
+            .RunAsync(new MemoryStream(Encoding.UTF8.GetBytes(lines)), output);
+        string printed = Encoding.UTF8.GetString(output.ToArray());
+        Assert.True(code == exitCode, printed);
+        return printed;
+    }
+}

@@ -1,0 +1,183 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue.Tests.Meta;
+using Orleans.Raft.KeyValue.Tests.Transactions;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests.Repair;
+
+public sealed class RecoveryTests
+{
+    private static readonly NodeName Survivor = new("node-3");
+    private static readonly NodeName[] Lost = [new("node-1"), new("node-2")];
+
+    [Theory]
+    [InlineData(SimulatedStorage.Disks, false)]
+    [InlineData(SimulatedStorage.Disks, true)]
+    [InlineData(SimulatedStorage.Databases, true)]
+    public void The_last_of_three_nodes_goes_on_and_new_nodes_make_the_groups_whole(
+        SimulatedStorage storage, bool restarts)
+    {
+        StoreCluster cluster = Start(storage: storage);
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "z", "early");
+        // The survivor has this entry, but never hears that it is committed.
+        cluster.CrashNode(Lost[1]);
+        cluster.Put(client, "A", "last");
+        cluster.CrashNode(Lost[0]);
+        if (restarts) Restart(cluster);
+
+        Assert.Contains("g1 goes on from node-3, which has 1 keys", cluster.Recover());
+        cluster.Refill(Lost);
+        cluster.CrashNode(Survivor);
+        Assert.Equal(("last", "early"), (cluster.Get(client, "A"), cluster.Get(client, "z")));
+    }
+
+    [Fact]
+    public void A_plan_changes_nothing_and_its_consent_covers_no_other_loss()
+    {
+        StoreCluster cluster = Start();
+        KvClient client = cluster.CreateClient();
+        cluster.Crash(Lost);
+        RecoveryPlan plan = cluster.Plan(First);
+        Assert.Contains("Without a majority as well: g2, g0.", plan.Lines[^1]);
+        Assert.Contains("has changed", cluster.Follow(new RecoverRequest(null, plan.Consent)).Text);
+
+        cluster.StartNode(Lost[0]);
+        cluster.Put(client, "A", "1");
+        Assert.Empty(cluster.Nodes[Survivor].Formation.Expelled);
+    }
+
+    [Fact]
+    public void A_group_that_has_a_majority_is_refused()
+    {
+        StoreCluster cluster = Start();
+        cluster.CrashNode(Lost[0]);
+        Assert.StartsWith("g1 has a majority", cluster.Follow(new RecoverRequest(First)).Text);
+        Assert.StartsWith("Every group has a majority", cluster.Follow(new RecoverRequest(null)).Text);
+        Assert.StartsWith("There is no group g9", cluster.Follow(new RecoverRequest(new GroupId(9))).Text);
+    }
+
+    [Fact]
+    public void A_node_that_another_node_hears_is_not_given_up()
+    {
+        StoreCluster cluster = Start();
+        cluster.Network.Part([Lost[0]], [Survivor]);
+        cluster.RunFor(Seconds(6));
+        Assert.StartsWith("node-3 is not lost: node-2 hears it", cluster.AskToRecover(new RecoverRequest(null)).Text);
+    }
+
+    [Theory]
+    [InlineData(0u, 1u, 2u)]
+    [InlineData(2u, 1u, 0u)]
+    public void Groups_can_be_recovered_one_by_one(params uint[] order)
+    {
+        StoreCluster cluster = Start();
+        cluster.Crash(Lost);
+        foreach (uint group in order) Assert.Contains($"g{group}", cluster.Recover(new GroupId(group)));
+        cluster.Refill(Lost);
+    }
+
+    [Fact]
+    public void Versions_and_sessions_of_the_lost_history_are_not_used_again()
+    {
+        StoreCluster cluster = Start();
+        cluster.Isolate(Survivor);
+        KvClient before = cluster.CreateClient(), after = cluster.CreateClient();
+        long lost = Enumerable.Range(0, 5).Max(_ => cluster.Write(before, "A", "lost"));
+        cluster.Crash(Lost);
+        cluster.Recover();
+
+        Assert.Null(cluster.Get(after, "A"));
+        for (int i = 0; i < 10; i++) Assert.True(cluster.Write(after, "A", "new") > lost);
+        cluster.Put(before, "A", "from the old client");
+        Assert.Equal("from the old client", cluster.Get(after, "A"));
+    }
+
+    [Theory]
+    [InlineData(SimulatedStorage.Disks, true)]
+    [InlineData(SimulatedStorage.Disks, false)]
+    [InlineData(SimulatedStorage.Databases, true)]
+    public void Lost_nodes_that_come_back_stop_for_good_and_keep_their_data(SimulatedStorage storage, bool wereCutOff)
+    {
+        StoreCluster cluster = Start(storage: storage);
+        cluster.Crash(Lost);
+        cluster.Recover();
+        Restart(cluster);
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "A", "new");
+        Term term = cluster.ReplicaOn(Survivor).Status.Term;
+
+        if (wereCutOff) cluster.Isolate(Survivor);
+        foreach (NodeName node in Lost) cluster.StartNode(node);
+        cluster.RunFor(Seconds(3));
+        cluster.Network.Heal();
+        cluster.RunFor(Seconds(1));
+        Assert.All(Lost, node => Assert.Contains("was expelled", cluster.Nodes[node].Refusal));
+        Assert.All(Lost, node => Assert.False(cluster.Nodes[node].Storage.FindReplica(First).Replica.IsNone));
+        Assert.Equal(("new", term), (cluster.Get(client, "A"), cluster.ReplicaOn(Survivor).Status.Term));
+
+        cluster.Crash(cluster.Names);
+        foreach (NodeName node in Lost) cluster.StartNode(node);
+        cluster.RunFor(Seconds(1));
+        Assert.All(Lost, node => Assert.Contains("was expelled", cluster.StartFailure[node].Message));
+    }
+
+    [Theory]
+    [InlineData(OperationKind.Decide, "0 0 0")]
+    [InlineData(OperationKind.Finish, "1 1 1")]
+    public void An_open_transaction_ends_as_its_decision_says(OperationKind step, string rows)
+    {
+        HeldCommit held = new HeldCommit().StopBefore(step);
+        held.Cluster.RunFor(Seconds(0.01));
+        held.Cluster.Crash(Lost);
+        Assert.Contains("1 open transaction", held.Cluster.Recover());
+        held.WaitUntilNothingIsOpen();
+        held.RequireRows(rows);
+    }
+
+    [Fact]
+    public void A_power_failure_at_any_write_of_a_recovery_loses_nothing()
+    {
+        for (int operations = 0; ; operations++)
+        {
+            StoreCluster cluster = Start(groups: 1);
+            KvClient client = cluster.CreateClient();
+            cluster.Put(client, "A", "kept");
+            cluster.RunFor(Seconds(0.1));
+            cluster.Crash(Lost);
+            var request = new RecoverRequest(null, cluster.Plan().Consent);
+            cluster.Disks[Survivor].PowerOffAfter(operations);
+            var status = AdministrationStatus.UnderWay;
+            for (int i = 0; i < 9 && status == AdministrationStatus.UnderWay && cluster.Nodes[Survivor].CanRecover; i++)
+            {
+                status = cluster.AskToRecover(request).Status;
+                cluster.RunFor(Seconds(0.1));
+            }
+            Restart(cluster);
+            if (cluster.Follow(new RecoverRequest(null)).Recovery is not null) cluster.Recover();
+            Assert.Equal("kept", cluster.Get(client, "A"));
+            Assert.Equal(2, cluster.Administer(new ListNodesRequest()).Nodes.Count(n => n.State == NodeState.Removed));
+            if (status != AdministrationStatus.Done) continue;
+            Assert.True(operations > 10, $"a recovery took only {operations} operations");
+            return;
+        }
+    }
+
+    private static StoreCluster Start(int groups = 2, SimulatedStorage storage = SimulatedStorage.Disks)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Groups = groups, Controller = new(), Storage = storage, LogSegmentBytes = 64 << 10,
+        });
+        cluster.RunFor(Seconds(2));
+        return cluster;
+    }
+
+    private static void Restart(StoreCluster cluster)
+    {
+        cluster.CrashNode(Survivor);
+        cluster.StartNode(Survivor);
+        cluster.RunFor(Seconds(0.1));
+    }
+}

@@ -1,0 +1,52 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Tests the health of nodes and recoveries through a gateway.</summary>
+public sealed class RepairTests
+{
+    [Fact]
+    public async Task The_last_slot_goes_on_and_its_silo_outlives_the_return_of_the_lost_databases()
+    {
+        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 1);
+        IKeyValueStore store = cluster.Silos.Store;
+        IClusterAdministration administration = cluster.Silos.Administration;
+        SiloNodes silo = cluster.Silos.NodesOf(cluster.Silos.SiloNames[0]);
+        DateTimeOffset end = DateTimeOffset.UnixEpoch.AddYears(70);
+        (silo.Options.CertificateEnd, silo.Options.Notice) = (() => end, "no TLS");
+        NodeHealth health = (await administration.GetStatusAsync()).Nodes[0].Health!;
+        Assert.Equal((FeatureLevel.Highest.Program, end, "no TLS"),
+            (health.Version, health.CertificateEnd, health.Notice));
+        Assert.True(health is { DiskFreeBytes: null, SlowestFlush: not null, ClockOffset: not null }, $"{health}");
+
+        NodeName[] lost = [.. SlotTestCluster.Slots.Take(2)];
+        cluster.Databases[lost[0]].IsDown = true;
+        await store.PutAsync("k", "kept");
+        cluster.Databases[lost[1]].IsDown = true;
+        await RaftTestCluster.WaitAsync("both are lost", () => lost.All(slot => !silo.Find(slot)!.Store!.CanRecover));
+        using var deadline = new CancellationTokenSource(RaftTestCluster.Deadline);
+        await RecoverAsync((await RecoverAsync(consent: null)).Recovery!.Consent);
+
+        foreach (NodeName slot in lost) cluster.Databases[slot].IsDown = false;
+        await RaftTestCluster.WaitAsync("the lost slots have stopped, and the silo is ready",
+            () => lost.All(slot => silo.Find(slot)!.IsExpelledSlot) && silo.WhyNotReady is null);
+        Assert.Null(silo.WhyNotLive);
+        Assert.Equal("kept", await store.GetTextAsync("k"));
+
+        Task<AdministrationAnswer> RecoverAsync(string? consent) => administration.CompleteAsync(
+            new RecoverRequest(null, consent), TimeProvider.System, cancellationToken: deadline.Token);
+    }
+
+    [Theory]
+    [InlineData(-500, -500)]
+    [InlineData(30, 0)]
+    [InlineData(540, 500)]
+    public void The_delay_of_an_answer_is_no_difference_of_clocks(int timeMilliseconds, int offsetMilliseconds)
+    {
+        DateTimeOffset asked = DateTimeOffset.UnixEpoch;
+        Assert.Equal(TimeSpan.FromMilliseconds(offsetMilliseconds),
+            RouterGrain.OffsetOf(asked.AddMilliseconds(timeMilliseconds), asked, asked.AddMilliseconds(40)));
+    }
+}
