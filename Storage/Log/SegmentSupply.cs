@@ -11,6 +11,9 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
 {
     private const int FillBytes = 1 << 20;
 
+    /// <summary>A new store waits until its first segment is filled and read again, so that one is small.</summary>
+    private const int FirstMaxBytes = 1 << 20;
+
     private Task<LogSegment>? _prepared;
     private readonly Stack<LogSegment> _spare = [];
     private Task _deleting = Task.CompletedTask;
@@ -41,7 +44,8 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     /// <summary>Makes the first segment of a new store, with a first batch.</summary>
     public static async ValueTask CreateFirstAsync(IDisk disk, StoreId store, int segmentBytes)
     {
-        LogSegment segment = await MakeAsync(disk, store, segmentBytes, 1, null, new ActivityGate());
+        int bytes = Math.Min(segmentBytes, FirstMaxBytes);
+        LogSegment segment = await MakeAsync(disk, store, bytes, 1, null, new ActivityGate());
         await using IDiskFile file = segment.File;
         var batch = new LogBuffer(LogFormat.Seed(store));
         batch.Follow(LogFormat.SegmentHeader(segment.Id, store));
