@@ -22,7 +22,7 @@ internal sealed class RivalsCommand(BenchOptions options)
         new("--postgresql") { Description = "PostgreSQL's endpoints: host:port,... (the primary, then its standby)." };
 
     private readonly Option<int> _sessions =
-        BenchOptions.Count("--zookeeper-connections", 1, 1000, "Connections to ZooKeeper's leader.", 1);
+        BenchOptions.Count("--zookeeper-connections", 1, 1000, "Connections to ZooKeeper's leader.", 8);
 
     private readonly Option<int> _rows =
         BenchOptions.Count("--postgresql-rows", 1, CallersMax, "The most rows in one statement.", 16);
