@@ -25,7 +25,9 @@ internal static class KvTool
     public static async Task<int> RunAsync(KvRequest request, CancellationToken cancellationToken)
     {
         if (await OfflineCommands.TryExecuteAsync(request.Command, cancellationToken) is { } ended) return ended;
-        using IHost host = Build(request);
+        // The host ends with the process. Stopping it would only close sockets, and take a tenth of a command's time.
+        IHost host = Build(request);
+        using ILoggerProvider? log = host.Services.GetService<ILoggerProvider>(); // Writes its last lines.
         ClientSecurity? security = null;
         try
         {
@@ -58,7 +60,7 @@ internal static class KvTool
         int code = request.Command.Count > 0
             ? await session.ExecuteAsync(request.Command, cancellationToken: cancellationToken)
             : await session.RunAsync(cancellationToken);
-        await host.StopAsync(CancellationToken.None);
+        await host.Services.GetRequiredService<KvClient>().FinishTransactionsAsync();
         return code;
     }
 
@@ -68,7 +70,8 @@ internal static class KvTool
             new HostApplicationBuilderSettings { ContentRootPath = AppContext.BaseDirectory });
         builder.Configuration.AddInMemoryCollection(request.Security);
         builder.Logging.SetMinimumLevel(request.Verbose ? LogLevel.Information : LogLevel.None);
-        builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+        if (request.Verbose)
+            builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.UseOrleansClient(client =>
         {
             if (request.Database is { } database) client.UseGatewaysOfDatabase(database);
@@ -81,6 +84,7 @@ internal static class KvTool
             client.UseConnectionRetryFilter<Retries>();
             client.AddOrleansRaftClient();
         });
+        QuickStart.RemoveUnusedServices(builder.Services);
         return builder.Build();
     }
 

@@ -1,6 +1,7 @@
 using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
 
+using StartProfile? profile = StartProfile.Begin("kv");
 var arguments = new KvArguments();
 arguments.Root.SetAction(async (parsed, cancellation) =>
 {
@@ -14,6 +15,8 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
         return StrictCommandLine.Refuse(failure.Message);
     }
     if (request.NoColor) Environment.SetEnvironmentVariable("NO_COLOR", "1");
-    return await KvTool.RunAsync(request, cancellation);
+    int code = await KvTool.RunAsync(request, cancellation);
+    if (code == 0) profile?.Keep();
+    return code;
 });
 return await StrictCommandLine.RunAsync(arguments.Root, KvArguments.Split(args));

@@ -6,6 +6,7 @@ using Orleans.Raft.Shell;
 
 const int BadStart = 2;
 
+using StartProfile? profile = StartProfile.Begin("embedded");
 var arguments = new EmbeddedArguments();
 arguments.Root.SetAction(async (parsed, cancellation) =>
 {
@@ -29,6 +30,7 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     }
     await using (cluster)
     {
+        profile?.Keep();
         await WarnOfNodesAsync(cluster, cancellation);
         if (!options.FlushToDisk)
             await Console.Error.WriteLineAsync("Warning: --no-fsync acknowledges writes before they are on the disk; "

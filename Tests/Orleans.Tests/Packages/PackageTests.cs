@@ -18,7 +18,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     {
         string[] products = ["Server", "Client", "Embedded", "Tool"];
         IEnumerable<string> needed = products.SelectMany(name => WithDependencies($"Orleans.Raft.{name}")).Distinct();
-        Assert.Equal(needed.Select(FileOf).Order(), Directory.GetFiles(feed.Packages, "*.nupkg").Order());
+        Assert.Equal(needed.Select(FileOf).Order(), PackageFiles().Order());
     }
 
     [Fact]
@@ -30,6 +30,9 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             Assert.Equal("README.md", metadata["readme"].Single().Value);
             Assert.Equal("MIT", metadata["license"].Single().Value);
             Assert.Equal(PackageFeed.RepositoryUrl, metadata["repository"].Single().Attribute("url")?.Value);
+            using ZipArchive package = ZipFile.OpenRead(file);
+            // The tool's main package has no code if there are packages for platforms.
+            if (package.Entries.All(entry => Path.GetExtension(entry.Name) != ".dll")) return;
             using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(file, "snupkg"));
             Assert.Contains(symbols.Entries, entry => Path.GetExtension(entry.Name) == ".pdb");
         });
@@ -90,6 +93,10 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         using HttpResponseMessage response = await http.PostAsync(new Uri($"{line[1]}/counters/a"), content: null);
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
     }
+
+    /// <summary>A pack that also builds adds the tool's packages for platforms. They are left out here.</summary>
+    private IEnumerable<string> PackageFiles() => Directory.GetFiles(feed.Packages, "*.nupkg").Where(file =>
+        MetadataOf(file)["packageType"].All(type => type.Attribute("name")!.Value != "DotnetToolRidPackage"));
 
     private string FileOf(string package) => Path.Combine(feed.Packages, $"{package}.{feed.Version}.nupkg");
 

@@ -1,0 +1,21 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Serialization.Configuration;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>Removes work from the start of Orleans' client that <c>kv</c> does not need.</summary>
+internal static class QuickStart
+{
+    public static void RemoveUnusedServices(IServiceCollection services)
+    {
+        foreach (ServiceDescriptor unused in services.Where(IsUnused).ToArray()) services.Remove(unused);
+    }
+
+    private static bool IsUnused(ServiceDescriptor service) =>
+        // It builds a serializer for every parameter of every grain method. Silos make the same check.
+        service.ImplementationType == typeof(SerializerConfigurationValidator)
+        // The types that only silos exchange. Their assembly comes with the package for --database.
+        || (service.ServiceType == typeof(IConfigureOptions<TypeManifestOptions>)
+            && service.ImplementationType?.Assembly.GetName().Name == "Orleans.Runtime");
+}

@@ -1,0 +1,107 @@
+using System.Numerics;
+using System.Runtime;
+using System.Runtime.InteropServices;
+
+namespace Orleans.Raft.CommandLine;
+
+/// <summary>Shortens the start of a published program. The runtime records which methods a run needs, and prepares them
+/// on a second processor in the next run. Generic and async code needs this even if it was compiled ahead.</summary>
+/// <remarks>The runtime trusts its file and writes it in place. So each process gives it a private copy, and the shared
+/// file has a checksum. The file is only a cache: if it cannot be used, the program starts more slowly.</remarks>
+internal sealed class StartProfile : IDisposable
+{
+    private const string Switch = "Orleans.Raft.StartProfile";
+
+    /// <summary>Writing a recording takes 40 ms, so it is renewed only this often.</summary>
+    private static readonly TimeSpan s_renewAfter = TimeSpan.FromHours(1);
+
+    private readonly string _shared;
+    private readonly string _ownFolder;
+    private readonly string _own;
+    private bool _isFresh;
+    private bool _isKept;
+
+    private StartProfile(string path)
+    {
+        _shared = path;
+        _ownFolder = path + "." + Path.GetRandomFileName();
+        _own = Path.Combine(_ownFolder, "profile");
+    }
+
+    /// <summary>Begins to replay and to record; null if that is switched off or there is no usable cache.</summary>
+    public static StartProfile? Begin(string program)
+    {
+        if (!AppContext.TryGetSwitch(Switch, out bool isOn) || !isOn) return null;
+        string cache = CacheFolder();
+        if (!Path.IsPathRooted(cache)) return null;
+        var profile = new StartProfile(Path.Combine(cache, "orleans-raft", program + ".start"));
+        return profile.TryInOwnFolder(profile.Replay) ? profile : null;
+    }
+
+    /// <summary>Marks this run as typical, so that the next one learns from it.</summary>
+    public void Keep() => _isKept = true;
+
+    public void Dispose()
+    {
+        if (_isKept && !_isFresh) TryInOwnFolder(Save);
+    }
+
+    /// <summary>The recording in a shared file; empty if the file is damaged.</summary>
+    internal static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> file) =>
+        file.Length > sizeof(uint) && file.EndsWith(Checksum(file[..^sizeof(uint)])) ? file[..^sizeof(uint)] : [];
+
+    private static byte[] Checksum(ReadOnlySpan<byte> recording)
+    {
+        uint sum = uint.MaxValue;
+        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(recording)) sum = BitOperations.Crc32C(sum, word);
+        foreach (byte rest in recording[^(recording.Length % sizeof(ulong))..]) sum = BitOperations.Crc32C(sum, rest);
+        return BitConverter.GetBytes(sum);
+    }
+
+    private static string CacheFolder() =>
+        Environment.GetEnvironmentVariable(OperatingSystem.IsWindows() ? "LOCALAPPDATA" : "XDG_CACHE_HOME")
+            is { Length: > 0 } folder
+            ? folder
+            : Path.Combine(Environment.GetEnvironmentVariable("HOME") ?? "", ".cache");
+
+    private void Replay()
+    {
+        ReadOnlySpan<byte> recording = File.Exists(_shared) ? Unwrap(File.ReadAllBytes(_shared)) : [];
+        _isFresh = !recording.IsEmpty && (DateTime.UtcNow - File.GetLastWriteTimeUtc(_shared)).Duration() < s_renewAfter;
+        if (!recording.IsEmpty) File.WriteAllBytes(_own, recording);
+        ProfileOptimization.SetProfileRoot(_ownFolder);
+        ProfileOptimization.StartProfile(Path.GetFileName(_own)); // Reads the whole file before it returns.
+    }
+
+    private void Save()
+    {
+        ProfileOptimization.StartProfile(null); // Ends the recording and writes it.
+        if (!File.Exists(_own)) return; // With one processor, the runtime records nothing.
+        File.AppendAllBytes(_own, Checksum(File.ReadAllBytes(_own)));
+        File.Move(_own, _shared, overwrite: true);
+    }
+
+    /// <summary>The private folder exists only during a step. Otherwise the runtime would write its recording at every
+    /// exit, and a killed process would leave the folder behind.</summary>
+    private bool TryInOwnFolder(Action step)
+    {
+        try
+        {
+            Directory.CreateDirectory(_ownFolder);
+            try
+            {
+                step();
+                return true;
+            }
+            finally
+            {
+                File.Delete(_own);
+                Directory.Delete(_ownFolder);
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}
