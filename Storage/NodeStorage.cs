@@ -172,9 +172,17 @@ public sealed class NodeStorage : INodeStorage
 
     private static async ValueTask<NodeStorageOptions> FitToDiskAsync(IDisk disk, NodeStorageOptions options)
     {
-        if (await disk.MeasureSpaceAsync() is not { } space) return options;
-        long fitting = Math.Max(1, space.TotalBytes / SegmentsPerDisk / SmallSegmentBytes) * SmallSegmentBytes;
-        return options with { SegmentBytes = (int)Math.Min(options.SegmentBytes, fitting) };
+        try
+        {
+            if (await disk.MeasureSpaceAsync() is not { } space) return options;
+            long fitting = Math.Max(1, space.TotalBytes / SegmentsPerDisk / SmallSegmentBytes) * SmallSegmentBytes;
+            return options with { SegmentBytes = (int)Math.Min(options.SegmentBytes, fitting) };
+        }
+        catch (DiskException)
+        {
+            // The disk may work all the same. The node measures again, and logs the failure.
+            return options;
+        }
     }
 
     private static async Task<NodeStorage> OpenLockedAsync(IDisk disk, NodeStorageOptions options,

@@ -86,6 +86,7 @@ public static class AdministrationCodec
         {
             buffer.Texts(plan.Lines);
             buffer.Text(plan.Consent);
+            buffer.Texts([.. plan.Lost.Select(node => node.Value)]);
         }
         return buffer.ToArray();
     }
@@ -116,8 +117,9 @@ public static class AdministrationCodec
             Balance = balance,
         };
         if (reader.IsAtEnd) return true;
-        if (!reader.TryTexts(out string[] lines) || !reader.TryText(out string consent)) return false;
-        answer = answer with { Recovery = new RecoveryPlan(lines, consent) };
+        if (!reader.TryTexts(out string[] lines) || !reader.TryText(out string consent)
+            || !reader.TryTexts(out string[] lost)) return false;
+        answer = answer with { Recovery = new RecoveryPlan(lines, consent, [.. lost.Select(n => new NodeName(n))]) };
         return reader.IsAtEnd;
     }
 

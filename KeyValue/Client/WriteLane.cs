@@ -139,7 +139,6 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     /// <summary>Ends a write that a full disk refuses. False if the write is to be sent again.</summary>
     private bool FailIfDiskIsFull(PendingOperation operation, string? reason)
     {
-        LastProblem = reason ?? "there was no room for the answer beside those of other writes";
         if (reason?.StartsWith(SpaceRefusal.FinalPrefix, StringComparison.Ordinal) != true || operation.MayBeApplied
             || !SpaceRefusal.StoresValue(operation.Encoded, Client.Limits)) return false;
         operation.Fail(new DiskFullException(
@@ -182,6 +181,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     Release(operation, read[i].Descriptor!);
                     break;
                 case AnswerStatus.Busy or AnswerStatus.WindowExceeded:
+                    LastProblem = reply.Reason ?? "there was no room for the answer beside those of other writes";
                     if (!FailIfDiskIsFull(operation, reply.Reason)) refused++;
                     break;
                 default:

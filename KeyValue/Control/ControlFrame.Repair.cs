@@ -31,5 +31,5 @@ internal static partial class ControlFrame
         && reader.TryBlock(out ReadOnlySpan<byte> body) ? new RecoveryMessage(call, isSurvey, body.ToArray()) : null;
 
     private static SpaceNotice? ReadSpaceNotice(ref ByteReader reader) =>
-        reader.TryByte(out byte state) && state <= (byte)SpaceState.Full ? new SpaceNotice((SpaceState)state) : null;
+        reader.TryByte(out byte state) && Enum.IsDefined((SpaceState)state) ? new SpaceNotice((SpaceState)state) : null;
 }

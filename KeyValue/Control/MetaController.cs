@@ -257,7 +257,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
         ClusterModel model = registry.Model(now);
-        model = model with { Nodes = [.. model.Nodes.Select(n => n with { IsFull = Shortages.Has(n.Name) })] };
+        model = model with { Nodes = [.. model.Nodes.Select(n => n with { Space = Shortages.Of(n.Name) })] };
         foreach (Decision decision in PlacementController.Decide(model, options.Placement))
         {
             GroupEntry group = registry.Groups[decision.Group];

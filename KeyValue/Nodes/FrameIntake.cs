@@ -142,9 +142,12 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         record.Groups.FirstOrDefault(group => group.Group == address.Group) is { } formed
         && formed.Replicas.Any(replica => replica.Id == address.To && replica.Node != node.Name);
 
-    private void RefuseStranger(string what, in FrameHeader header) => Refuse(
-        $"{what} of cluster {header.Cluster} from {(node.Folders.TurnAwayIfExpelled(header.From) ? "expelled " : "")}" +
-        $"store {header.From} to store {header.To}");
+    private void RefuseStranger(string what, in FrameHeader header)
+    {
+        bool isExpelled = node.Folders.TurnAwayIfExpelled(header.From);
+        string sender = isExpelled ? "expelled store" : "store";
+        Refuse($"{what} of cluster {header.Cluster} from {sender} {header.From} to store {header.To}");
+    }
 
     private void RefuseAddress(NodeName sender, in MessageAddress address) =>
         Refuse($"message from {sender} for {address.Group}, {address.From} to {address.To}");

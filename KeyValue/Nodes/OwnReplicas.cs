@@ -17,6 +17,9 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
     // The group whose stored state a recovery is replacing. Guarded by the lock.
     private GroupId? _rewritten;
 
+    // The replicas that could not be opened because their data is damaged. Guarded by the lock.
+    private readonly Dictionary<GroupId, ReplicaId> _damaged = [];
+
     // A node that joined creates no replica until it has ruled out the ids that an earlier disk under its name may have
     // held.
     private volatile bool _mayCreate;
@@ -190,6 +193,32 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         options.ReplicaWanted?.Invoke(group);
     }
 
+    /// <summary>Opens an instance of a replica, and remembers whether its data is damaged.</summary>
+    public async Task<Replica> OpenAsync(OwnReplica own, TaskScheduler scheduler)
+    {
+        try
+        {
+            Replica replica = await Replica.OpenAsync(node, own, scheduler);
+            lock (nodeLock) _damaged.Remove(own.Group);
+            return replica;
+        }
+        catch (Exception failure) when (failure is CorruptionException or InvalidDataException)
+        {
+            lock (nodeLock) _damaged[own.Group] = own.Id;
+            throw;
+        }
+    }
+
+    /// <summary>Whether a group's replica here has stopped for good, or cannot be opened.</summary>
+    public bool HasFailed(GroupId group)
+    {
+        lock (nodeLock)
+        {
+            return _own.TryGetValue(group, out OwnReplica? own) && (_damaged.GetValueOrDefault(group) == own.Id
+                || (_open.Find(group) is { Status.Role: "failed" } open && open.Id == own.Id));
+        }
+    }
+
     /// <summary>Keeps a replica closed while its stored state is replaced, and has it opened afterwards. One call at a
     /// time.</summary>
     public async Task RewriteAsync(GroupId group, ReplicaId id, Func<Task> rewrite)
@@ -199,6 +228,7 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         lock (nodeLock)
         {
             _rewritten = group;
+            _damaged.Remove(group);
             _own.Remove(group, out own);
             live = _open.Find(group);
             if (live is not null) _open.Remove(live);

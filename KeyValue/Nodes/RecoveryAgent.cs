@@ -24,7 +24,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         foreach (GroupId group in groups)
         {
             Replica? replica = node.Find(group);
-            if (replica is { Status.Role: "failed" }) failed.Add(group);
+            if (replicas.HasFailed(group)) failed.Add(group);
             else if (replica is not null && await ReplicaRemains.ReadAsync(replica) is { } read) remains.AddRange(read);
             else return survey with { Status = SurveyStatus.Busy, Text = $"{node.Name} opens its replicas" };
         }
@@ -45,6 +45,8 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         {
             if (order.Expel.Count > 0) await cluster.ExpelAsync(order.Expel);
             foreach (FormationNode lost in order.Expel) LogExpelled(node.Logger, node.Name, lost.Name, lost.Store);
+            foreach (GroupId group in order.Delete.Where(replicas.HasFailed))
+                if (replicas.FindOwn(group) is { } failed) await replicas.RetireAsync(group, failed.Id);
             foreach (Revival revival in order.Revivals)
                 if (!await TryReviveAsync(revival, order)) return;
             if (order is { Revivals: [], Rows.Count: > 0 })

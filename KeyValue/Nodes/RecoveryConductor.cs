@@ -16,7 +16,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
     private readonly Dictionary<ulong, TaskCompletionSource<NodeSurvey?>> _calls = [];
 
     // A step that took longer than its request could wait. The repeated request gets its answer.
-    private (RecoverRequest Request, Task<AdministrationAnswer?> Answer)? _slow;
+    private (RecoverRequest Request, Task<AdministrationAnswer?> Answer, TimeSpan At)? _slow;
 
     /// <summary>A node counts as lost when it, or its storage, has been silent for this long.</summary>
     public TimeSpan LostAfter => options.Controller!.Placement.SuspectAfter;
@@ -26,12 +26,13 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         Task<AdministrationAnswer?>? step;
         lock (_lock)
         {
-            step = _slow?.Request == request ? _slow.Value.Answer : null;
+            step = _slow is { } slow && slow.Request == request && node.Now - slow.At < SurveyLimit ? slow.Answer
+                : null;
             _slow = null;
         }
         step ??= StepAsync(request);
         if (await Attempt.WithinAsync(step, null, AnswerLimit, options.Time) is { } answer) return answer;
-        lock (_lock) _slow = (request with { IsRepeat = true }, step);
+        lock (_lock) _slow = (request with { IsRepeat = true }, step, node.Now);
         return UnderWay("asking the nodes what they hold");
     }
 

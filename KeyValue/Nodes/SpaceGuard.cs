@@ -43,7 +43,7 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
     {
         if (_state != SpaceState.Enough && now - _toldAt >= RepeatPeriod) TellNodes();
         Shortages.ForgetOld(now);
-        if (options.GuardsSpace && now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true))
+        if (options.Replica.GuardsSpace && now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true))
             _ = MeasureAsync();
     }
 
@@ -78,12 +78,12 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
         ReplicaSpace[] uses = Array.ConvertAll(replicas, replica => replica.Snapshots.Taking.Space);
         var budget = new SpaceBudget(space, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
         _budget = budget;
-        if (budget.RoomBytes < 0 && _state == SpaceState.Enough) Change(SpaceState.Shrinking);
+        if (budget.RoomBytes < 0 && _state != SpaceState.Full) Change(SpaceState.Shrinking);
         bool shrinks = budget.IsTight && await ShrinkAsync(replicas, uses, budget);
         TimeSpan now = node.Now;
         if (shrinks) _shrinksUntil = now + ShrinkDelay;
         _measureAt = shrinks ? now : now + TimeSpan.FromSeconds(Math.Min(1, budget.RoomBytes / FastestBytesPerSecond));
-        if (budget.RoomBytes >= 0) Change(SpaceState.Enough);
+        if (budget.RoomBytes >= 0) Change(budget.IsTight ? SpaceState.Tight : SpaceState.Enough);
         else Change(now < _shrinksUntil ? SpaceState.Shrinking : SpaceState.Full);
     }
 

@@ -37,7 +37,7 @@ public sealed partial class StoreNode
         while (true)
         {
             OwnReplica own = FindOwn(group) ?? throw new ReplicaRefusedException($"{Name} has no replica of {group}.");
-            Replica replica = await Replica.OpenAsync(this, own, scheduler);
+            Replica replica = await _replicas.OpenAsync(own, scheduler);
             replica.SetTicking = setTicking;
             bool isAdopted = Adopt(replica);
             // It may have been opened while the others were being stopped.

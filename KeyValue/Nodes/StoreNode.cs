@@ -180,7 +180,8 @@ public sealed partial class StoreNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Why this node has stopped taking part (its directory is an older copy); null if it has not.</summary>
+    /// <summary>Why this node has stopped taking part (it has an older copy of its directory, or was expelled);
+    /// null if it has not.</summary>
     public string? Refusal => Folders.Refusal;
 
     /// <summary>

@@ -96,9 +96,6 @@ public sealed record StoreNodeOptions
     /// not begin to use newer commands meanwhile. Null if there can be no such process.</summary>
     public Func<bool>? HasOlderHosts { get; init; }
 
-    /// <summary>Whether writes are refused while this node's disk is nearly full. Default true.</summary>
-    public bool GuardsSpace { get; init; } = true;
-
     /// <summary>Says how many nodes keep their data on this node's disk, each of which needs a reserve. Null: only
     /// this one.</summary>
     public Func<int>? NodesOnDisk { get; init; }

@@ -31,8 +31,8 @@ public enum NodeIntent : byte
 public sealed record ModelNode(
     NodeName Name, string Zone = "", NodeIntent Intent = NodeIntent.Member, TimeSpan SilentFor = default)
 {
-    /// <summary>Whether its disk is nearly full, so that it gets no further replicas.</summary>
-    internal bool IsFull { get; init; }
+    /// <summary>Whether its disk has room for further replicas.</summary>
+    internal SpaceState Space { get; init; }
 
     public NodeState StateBy(PlacementOptions options)
     {

@@ -206,7 +206,9 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
 
     public string Zone => node.Zone;
 
-    public bool IsFull => node.IsFull;
+    public bool IsFull => node.Space is SpaceState.Shrinking or SpaceState.Full;
+
+    public bool HasSpareSpace => node.Space == SpaceState.Enough;
 
     public NodeState State { get; } = state;
 

@@ -55,7 +55,7 @@ internal sealed class ReplicaBalance
                 .ThenByDescending(way => _round.Node(way.From).Replicas).ThenBy(way => way.From);
             foreach ((NodeName from, RoundNode to) in better)
             {
-                if (!_round.HasRoom(group, to)) continue;
+                if (!HasRoom(group, to)) continue;
                 string zone = to.Zone.Length == 0 ? "without a name" : to.Zone;
                 _round.Move(group, from, to, $"it has no replica in zone {zone}");
                 return true;
@@ -79,7 +79,7 @@ internal sealed class ReplicaBalance
             {
                 ModelGroup[] candidates = [.. Movable.Where(group => CanMove(group, from, to))];
                 if (candidates.Length == 0) continue;
-                ModelGroup? chosen = candidates.Where(group => _round.HasRoom(group, to))
+                ModelGroup? chosen = candidates.Where(group => HasRoom(group, to))
                     .OrderBy(group => Math.Abs(from.Bytes - to.Bytes - 2 * group.Bytes))
                     .ThenBy(group => group.Leader == from.Name).ThenBy(group => group.Group).FirstOrDefault();
                 if (chosen is null)
@@ -120,7 +120,7 @@ internal sealed class ReplicaBalance
     private bool MoveBytes(RoundNode from, RoundNode to, long difference, string reason)
     {
         ModelGroup? chosen = Movable
-            .Where(group => CanMove(group, from, to) && _round.HasRoom(group, to)
+            .Where(group => CanMove(group, from, to) && HasRoom(group, to)
                 && IsWorthwhile(group.Bytes, difference))
             .OrderBy(group => Math.Abs(difference - 2 * group.Bytes)).ThenBy(group => group.Group).FirstOrDefault();
         if (chosen is null) return false;
@@ -133,13 +133,13 @@ internal sealed class ReplicaBalance
     {
         ModelGroup[] small =
         [
-            .. Movable.Where(group => CanMove(group, to, from) && _round.HasRoom(group, from))
+            .. Movable.Where(group => CanMove(group, to, from) && HasRoom(group, from))
                 .OrderBy(group => group.Bytes).ThenBy(group => group.Group),
         ];
         if (small.Length == 0) return false;
         long[] sizes = [.. small.Select(group => group.Bytes)];
         (ModelGroup Large, ModelGroup Small, long Off)? best = null;
-        foreach (ModelGroup large in Movable.Where(group => CanMove(group, from, to) && _round.HasRoom(group, to)))
+        foreach (ModelGroup large in Movable.Where(group => CanMove(group, from, to) && HasRoom(group, to)))
         {
             int at = Array.BinarySearch(sizes, large.Bytes - difference / 2);
             if (at < 0) at = ~at;
@@ -177,4 +177,7 @@ internal sealed class ReplicaBalance
 
     private static bool IsWorthwhile(long bytes, long difference) =>
         bytes >= difference * WorthwhileShare && bytes <= difference * (1 - WorthwhileShare);
+
+    /// <summary>Evening out is not worth filling a disk.</summary>
+    private bool HasRoom(ModelGroup group, RoundNode to) => to.HasSpareSpace && _round.HasRoom(group, to);
 }

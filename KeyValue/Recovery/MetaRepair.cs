@@ -41,6 +41,7 @@ internal sealed class MetaRepair
     private void EndReplacedGroups()
     {
         foreach (GroupId group in Meta.Groups.Keys.Union(_remains.Copies.Select(copies => copies.Key))
+            .Union(_remains.Surveys.SelectMany(survey => survey.Failed))
             .Except(_remains.Owners.Groups.Select(owner => owner.Group)).Except(Meta.Merged.Keys))
         {
             if (group == GroupId.Meta || FindHeir(group) is not { } heir) continue;

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a node must do for a recovery. The next survey shows whether it was done.</summary>
-/// <param name="Round">That of the survey on which the order rests. The node ignores the order in any other round, so
-/// a late or repeated one does nothing.</param>
+/// <param name="Round">The round of the survey that this order is based on. The node ignores the order in any other
+/// round, so a late or repeated one does nothing.</param>
 /// <param name="Counter">Above every term, epoch, replica id and descriptor version of the lost history.</param>
 /// <param name="LastVersion">Above every row version of the lost history.</param>
 internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, long LastVersion)
@@ -12,6 +12,9 @@ internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, 
     public IReadOnlyList<FormationNode> Expel { get; init; } = [];
 
     public IReadOnlyList<Revival> Revivals { get; init; } = [];
+
+    /// <summary>The groups that have gone on without their failed replica on this node.</summary>
+    public IReadOnlyList<GroupId> Delete { get; init; } = [];
 
     /// <summary>Changes to the meta group: part of its revival if there is one, else for the controller.</summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];

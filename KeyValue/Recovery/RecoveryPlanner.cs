@@ -38,14 +38,16 @@ internal sealed class RecoveryPlanner
         _lost = _chosen.Length > 0 ? [.. remains.Missing] : [];
     }
 
-    private IEnumerable<string> Losses =>
-        _chosen.Select(revival => revival.Loss).Concat(_lost.Select(node => $"store {node.Store.Value}"));
+    /// <summary>A better copy drops out only with its node or by failing, so these are losses too.</summary>
+    private IEnumerable<string> Losses => _chosen.Select(revival => revival.Loss)
+        .Concat(_lost.Select(LossOf)).Concat(_remains.Surveys.SelectMany(survey => survey.Failed
+            .Where(group => !_remains.IsAlive(group)).Select(group => $"{group} on {survey.Node.Store.Value}")));
 
     public RecoveryStep Next()
     {
         RecoveryStep? work = FindWork();
         if (_request.Consent is null) return work is null ? Answer(AdministrationStatus.Refused, WhyNot()) : Plan();
-        if (!_accepted.IsSupersetOf(Losses))
+        if (!_accepted.IsSupersetOf(Losses) || _accepted.Overlaps(_remains.Surveys.Select(back => LossOf(back.Node))))
             return Answer(AdministrationStatus.Refused, "The cluster has changed since the plan was made, so the " +
                 "recovery has stopped. Repeat it to see the new plan.");
         if (work is not null) return work;
@@ -53,6 +55,8 @@ internal sealed class RecoveryPlanner
             ? Answer(AdministrationStatus.UnderWay, $"{starting.Group} starts")
             : Answer(AdministrationStatus.Done, "recovered");
     }
+
+    private static string LossOf(FormationNode node) => $"store {node.Store.Value}";
 
     private List<Revival> FindRevivals()
     {
@@ -101,7 +105,20 @@ internal sealed class RecoveryPlanner
                 .Where(copy => copy.Leads).Select(leader => OrderFor(leader.Node) with { Rows = rows })]);
         }
         // The meta group comes last, so that no controller acts on rows from the past.
-        return Revive(revival => revival.Group != GroupId.Meta, []) ?? Revive(_ => true, rows);
+        return Revive(revival => revival.Group != GroupId.Meta, []) ?? DeleteFailed() ?? Revive(_ => true, rows);
+    }
+
+    /// <summary>A restart could bring failed replicas back, as a majority of the old group.</summary>
+    private RecoveryStep? DeleteFailed()
+    {
+        RecoveryOrder[] orders = [.. _remains.Surveys.Select(survey => OrderFor(survey.Node.Name) with
+        {
+            Delete = [.. survey.Failed.Where(group => _remains.Meta.Merged.ContainsKey(group)
+                || (_remains.IsAlive(group) && _remains.Best[group].Descriptor is var now
+                    && now.ConfigVersion >= ClusterRemains.CounterJump
+                    && now.Replicas.All(member => member.Node != survey.Node.Name)))],
+        }).Where(order => order.Delete.Count > 0)];
+        return orders.Length == 0 ? null : Answer(AdministrationStatus.UnderWay, "deleting failed replicas", orders);
     }
 
     private RecoveryStep? Revive(Func<Revival, bool> isDue, MetaRow[] rows)
@@ -116,22 +133,23 @@ internal sealed class RecoveryPlanner
 
     private RecoveryOrder OrderFor(NodeName node)
     {
-        // The clock covers a history of which no copy is left: no group takes a million versions in every second.
+        // No group takes a million versions in every second, so the time in microseconds is above all lost ones. That
+        // holds for the next recovery too, as long as this one does not jump ahead of a clock that works.
         long seen = _remains.Best.Values.Select(copy => copy.LastVersion).DefaultIfEmpty().Max();
-        long version = Math.Max(seen + VersionJump, _now.ToUnixTimeMilliseconds() * 1000);
+        long clock = _now.ToUnixTimeMilliseconds() * 1000;
+        bool isClockBehind = _now.Year < 2000 || seen - clock > TimeSpan.MicrosecondsPerMinute;
+        long version = Math.Max(clock, isClockBehind ? seen + VersionJump : seen);
         return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, version);
     }
 
-    /// <summary>Whether a revived group does not serve yet, or still has failed replicas that a restart could bring
-    /// back. The controller deletes those.</summary>
-    private bool IsStarting(GroupCopy copy) => copy.Descriptor.Replicas is [var only] && only.Node == copy.Node
-        && (!copy.Leads
-            || (_remains.IsAlive(GroupId.Meta) && _remains.Surveys.Any(s => s.Failed.Contains(copy.Group))));
+    /// <summary>Whether a revived group does not serve yet.</summary>
+    private static bool IsStarting(GroupCopy copy) =>
+        copy.Descriptor.Replicas is [var only] && only.Node == copy.Node && !copy.Leads;
 
     private RecoveryStep Plan()
     {
         string[] lines = [.. RecoveryText.Describe(_remains, _lost, _chosen, [.. _possible.Except(_chosen)])];
-        var plan = new RecoveryPlan(lines, string.Join('\n', Losses));
+        var plan = new RecoveryPlan(lines, string.Join('\n', Losses), [.. _lost.Select(node => node.Name)]);
         return new RecoveryStep(new AdministrationAnswer(AdministrationStatus.Done, "planned") { Recovery = plan }, []);
     }
 

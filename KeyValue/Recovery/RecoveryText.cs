@@ -27,7 +27,8 @@ internal static class RecoveryText
         if (others.Length == 0) yield break;
         IEnumerable<string> names = others.Select(other =>
             other.Copy is null && other.Group != GroupId.Meta ? Keys(other) : $"{other.Copy?.Group ?? other.Group}");
-        yield return $"Without a majority as well: {string.Join(", ", names)}. 'recover all' includes them.";
+        yield return $"Without a majority as well: {string.Join(", ", names)}. 'recover all' includes them." +
+            (lost.Length == 0 ? "" : " They too lose, for good, the writes that only the expelled nodes have.");
     }
 
     private static string Describe(Revival revival)

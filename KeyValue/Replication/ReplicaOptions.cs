@@ -54,6 +54,9 @@ public sealed record ReplicaOptions
     /// administrator asks. Default 10 minutes.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>Whether writes are refused while this node's disk is nearly full. Default true.</summary>
+    public bool GuardsSpace { get; init; } = true;
+
     /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
     public IReadOnlyList<string> Validate()
     {

@@ -15,7 +15,7 @@ internal static class SpaceRefusal
         GroupRequest request, StoreLimits limits, string reason, Func<GroupRequest, Task<GroupReply>> execute)
     {
         var passing = new CommandBatchWriter();
-        List<bool> areRefused = Sort(request.Batch.Span, limits, passing);
+        List<bool> areRefused = Divide(request.Batch.Span, limits, passing);
         GroupReply reply = passing.Count == 0
             ? new GroupReply(GroupReplyStatus.Answered, new AnswerBatchWriter().ToArray())
             : await execute(request with { Batch = passing.ToArray() });
@@ -45,7 +45,7 @@ internal static class SpaceRefusal
         return write.HasValue;
     }
 
-    private static List<bool> Sort(ReadOnlySpan<byte> batch, StoreLimits limits, CommandBatchWriter passing)
+    private static List<bool> Divide(ReadOnlySpan<byte> batch, StoreLimits limits, CommandBatchWriter passing)
     {
         List<bool> areRefused = [];
         var commands = new CommandBatchReader(batch);

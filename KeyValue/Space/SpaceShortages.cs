@@ -13,6 +13,9 @@ internal enum SpaceState : byte
 
     /// <summary>Too little is free, and the node can do nothing about it. Writes fail.</summary>
     Full = 2,
+
+    /// <summary>Writes go on, but balancing brings no further replicas.</summary>
+    Tight = 3,
 }
 
 /// <summary>The nodes that are short of space, as they have told this one. Thread-safe.</summary>
@@ -24,7 +27,7 @@ internal sealed class SpaceShortages
     private readonly Lock _lock = new();
     private volatile ImmutableDictionary<NodeName, (SpaceState State, TimeSpan At)> _nodes = [];
 
-    public bool Has(NodeName node) => _nodes.ContainsKey(node);
+    public SpaceState Of(NodeName node) => _nodes.GetValueOrDefault(node).State;
 
     public void Note(NodeName node, SpaceState state, TimeSpan now)
     {
@@ -44,7 +47,7 @@ internal sealed class SpaceShortages
         string? reason = null;
         foreach (ReplicaPlacement replica in group.Replicas)
         {
-            SpaceState state = _nodes.GetValueOrDefault(replica.Node).State;
+            SpaceState state = Of(replica.Node);
             if (state == SpaceState.Shrinking) reason = $"{replica.Node} is making room on its nearly full disk";
             if (state != SpaceState.Full) continue;
             return $"{SpaceRefusal.FinalPrefix}The disk of {replica.Node} is nearly full, so {group.Group} takes " +

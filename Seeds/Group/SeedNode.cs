@@ -154,10 +154,9 @@ internal sealed class SeedNode : IAsyncDisposable
                 SplitOperationsPerSecond = double.PositiveInfinity,
             },
         },
-        Replica = new ReplicaOptions { SnapshotLogBytes = LogBytes },
         LogSegmentBytes = LogBytes,
         // The table is tiny, and silos must be able to start and stop while a disk is nearly full.
-        GuardsSpace = false,
+        Replica = new ReplicaOptions { SnapshotLogBytes = LogBytes, GuardsSpace = false },
         Time = StoreClock.Instance,
         Scheduler = TaskScheduler.Default,
         Seed = (ulong)Random.Shared.NextInt64(),

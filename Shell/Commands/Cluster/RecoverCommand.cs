@@ -4,6 +4,9 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class RecoverCommand : ShellCommand
 {
+    /// <summary>Each request for the status may take another gateway.</summary>
+    private const int StatusRequests = 16;
+
     public override string Name => "recover";
 
     public override string Usage => "recover GROUP|all [--accept-loss]";
@@ -28,6 +31,8 @@ internal sealed class RecoverCommand : ShellCommand
         string command = $"recover {Fields.Typed(arguments[0])}";
         RecoveryPlan plan = (await CompleteAsync(context, request, command, cancellationToken)).Recovery
             ?? throw new ShellException("Unavailable", "the cluster made no plan; try again");
+        await Task.WhenAll(Enumerable.Range(0, StatusRequests)
+            .Select(_ => RequireLostAsync(context, plan, cancellationToken)));
         foreach (string line in plan.Lines) context.Output.Text(line);
         if (!arguments.Has("accept-loss"))
         {
@@ -45,6 +50,24 @@ internal sealed class RecoverCommand : ShellCommand
                 $"{failure.Message} The recovery is not finished; repeat it, which is safe: {command} --accept-loss");
         }
         context.Output.Ok();
+    }
+
+    /// <summary>A node that is cut off takes all others for lost. This program may still reach them.</summary>
+    private static async Task RequireLostAsync(ShellContext context, RecoveryPlan plan, CancellationToken token)
+    {
+        ClusterStatus status;
+        try
+        {
+            status = await context.GetStatusAsync(token);
+        }
+        catch (Exception failure) when (failure is UnavailableException or ShellException)
+        {
+            // The gateways of lost nodes do not answer.
+            return;
+        }
+        if (status.Nodes.FirstOrDefault(n => n.IsUp && n.Problem is null && plan.Lost.Contains(n.Node)) is { } running)
+            throw new AdministrationRefusedException($"{running.Node} is not lost: it runs, but is cut off from the " +
+                "node that would recover. Mend the network, or stop it.");
     }
 
     private static async Task<AdministrationAnswer> CompleteAsync(

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Transactions;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
@@ -93,9 +94,26 @@ public sealed class FullDiskTests
     public void A_full_node_gets_no_replica()
     {
         ModelGroup group = new(new GroupDescriptor(First, [], [], 1, 1, [new(new(1), new("a"))]), new NodeName("a"));
-        ModelNode[] nodes = [new(new("a")), new(new("b")) { IsFull = true }, new(new("c"))];
+        ModelNode[] nodes = [new(new("a")), new(new("b")) { Space = SpaceState.Full }, new(new("c"))];
         Decision decision = Assert.Single(PlacementController.Decide(new ClusterModel(nodes, [group]), new()));
         Assert.Equal("c", Assert.IsType<AddLearnerDecision>(decision).Node.Value);
+    }
+
+    [Fact]
+    public void A_write_whose_answer_was_lost_is_not_reported_as_refused()
+    {
+        var connection = new WrappedConnection(_cluster);
+        var client = new KvClient(connection, _cluster.Time, _cluster.Scheduler, new() { Timeout = Seconds(2) }, 1);
+        _cluster.Put(client, "A", "1");
+        connection.Handle = async (_, send) =>
+        {
+            GroupReply reply = await send();
+            foreach (StoreNode node in _cluster.Nodes.Values)
+                node.Space.Shortages.Note(Small, SpaceState.Full, node.Now);
+            return reply.Reason is null ? GroupReply.Of(GroupReplyStatus.Unknown) : reply;
+        };
+        Assert.Throws<OutcomeUnknownException>(() => _cluster.Put(client, "A", "2"));
+        Assert.Equal("2", _cluster.Get(_client, "A"));
     }
 
     [Fact]

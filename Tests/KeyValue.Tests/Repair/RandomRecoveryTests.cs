@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Meta;
 using Orleans.Raft.Testing;
@@ -43,13 +44,17 @@ public sealed class RandomRecoveryTests
         cluster.Refill(lost);
         foreach (string key in Keys)
         {
-            Assert.True(cluster.Get(client, key) is not null || plan.Contains("No copy"), $"{key} is gone: {plan}");
+            Assert.True(cluster.Get(client, key) is not null || HasNoCopy(plan, key), $"{key} is gone: {plan}");
             Assert.True(cluster.Write(client, key, "last") > versions[key], $"a version of {key} repeats: {plan}");
         }
         Assert.Equal(cluster.GroupIds(),
             cluster.Administer(new ListGroupsRequest()).Groups.Select(group => group.Descriptor.Group).Order());
         Assert.Equal(AdministrationStatus.Done, cluster.Complete(new SplitRequest(Bytes.Of("mm"))).Status);
     }
+
+    private static bool HasNoCopy(string plan, string key) => Regex
+        .Matches(plan, "No copy is left of (?:all|the) keys(?: from \"(.*?)\")?(?:(?: to)? below \"(.*?)\")?")
+        .Any(range => KeyRange.Between(range.Groups[1].Value, range.Groups[2].Value).Contains(Bytes.Of(key)));
 
     /// <summary>Asks for a split or a merge, and runs until some moment in the middle of it.</summary>
     private static void Reshape(StoreCluster cluster, Random random)

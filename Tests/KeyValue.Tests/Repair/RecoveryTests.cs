@@ -164,6 +164,55 @@ public sealed class RecoveryTests
         }
     }
 
+    [Fact]
+    public void The_most_recent_copy_wins_and_failed_replicas_are_deleted()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Nodes = 5,
+            Controller = new() { Placement = new() { ReplicaCount = 5 } },
+            PerNode = options => options with { ReplicationFactor = 5 },
+        });
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "A", "old");
+        cluster.CrashNode(cluster.Names[0]);
+        cluster.Put(client, "A", "new");
+        cluster.RunFor(Seconds(0.1));
+        foreach (NodeName node in cluster.Names.Skip(2))
+            cluster.ReplicaOn(node).Post(new StorageFailedInput(new IOException("broken")));
+        cluster.RunFor(Seconds(3));
+        cluster.StartNode(cluster.Names[0]);
+        cluster.RunFor(Seconds(1));
+
+        Assert.Matches("(?s)g1 goes on from node-2.*The replica on node-5 has failed", cluster.Recover(First));
+        Assert.DoesNotContain(cluster.Nodes.Values, node => node.Find(First)?.Status.Role == "failed");
+        Assert.Equal("new", cluster.Get(client, "A"));
+    }
+
+    [Fact]
+    public void A_replica_that_cannot_be_opened_does_not_hold_up_the_other_groups()
+    {
+        StoreCluster cluster = Start();
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "A", "kept");
+        long version = cluster.Write(client, "z", "damaged");
+        cluster.RunFor(Seconds(1));
+        var second = new GroupId(2);
+        cluster.Run(() => cluster.ReplicaOn(Survivor, second).AskAsync<bool>(r => r.Snapshots.Taking.TryTake()));
+        cluster.RunFor(Seconds(1));
+        cluster.Crash(Lost);
+        SimulatedDisk disk = cluster.Disks[Survivor];
+        string snapshot = disk.Files.Single(file => file.StartsWith("snap", StringComparison.Ordinal));
+        disk.Rot(snapshot, disk.ReadAll(snapshot).AsSpan().IndexOf("damaged"u8));
+        Assert.ThrowsAny<IOException>(
+            () => cluster.Run(() => cluster.Nodes[Survivor].OpenReplicaAsync(second, cluster.SchedulerOf(Survivor))));
+
+        Assert.Contains("No copy is left of the keys from", cluster.Recover());
+        cluster.Refill(Lost);
+        Assert.Equal(("kept", null), (cluster.Get(client, "A"), cluster.Get(client, "z")));
+        Assert.True(cluster.Write(client, "z", "new") > version);
+    }
+
     private static StoreCluster Start(int groups = 2, SimulatedStorage storage = SimulatedStorage.Disks)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
