@@ -26,8 +26,8 @@ public readonly record struct BackupRow(
         var reader = new ByteReader(rows.Span);
         if (!EncodedRow.TryRead(ref reader, out EncodedRow row)) throw new InvalidDataException("a row is malformed");
         int end = rows.Length - reader.Rest.Length, value = end - row.Value.Length;
-        var taken = new BackupRow(
-            row.Family, rows[(value - row.Key.Length)..value], rows[value..end], row.Version, row.TimeToLiveMilliseconds);
+        var taken = new BackupRow(row.Family, rows[(value - row.Key.Length)..value], rows[value..end],
+            row.Version, row.TimeToLiveMilliseconds);
         rows = rows[end..];
         return taken;
     }

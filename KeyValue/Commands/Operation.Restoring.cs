@@ -3,7 +3,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The writes of a restore.</content>
 public static partial class Operation
 {
-    /// <summary>The highest version to which a restore may raise a group. It leaves room for all later writes.</summary>
+    /// <summary>The highest version to which a restore may raise a group. It leaves room for later writes.</summary>
     internal const long MaxVersionFloor = long.MaxValue / 2;
 
     /// <inheritdoc cref="OperationKind.RaiseVersions"/>

@@ -46,7 +46,8 @@ public static class BackupRows
         while (hasLeft || hasRight)
         {
             int order = !hasLeft ? 1 : !hasRight ? -1 : left.Current.CompareKeys(right.Current);
-            if (choose(order <= 0 ? left.Current : null, order >= 0 ? right.Current : null) is { } row) yield return row;
+            if (choose(order <= 0 ? left.Current : null, order >= 0 ? right.Current : null) is { } row)
+                yield return row;
             if (order <= 0) hasLeft = await left.MoveNextAsync();
             if (order >= 0) hasRight = await right.MoveNextAsync();
         }

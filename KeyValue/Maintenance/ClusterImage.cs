@@ -14,17 +14,21 @@ public sealed class ClusterImage : IAsyncDisposable
     private static readonly TimeSpan AttemptPause = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan KeepPeriod = PinnedImages.Lifetime / 6;
 
+    /// <summary>A backup into a pipe that hangs must not hold the nodes' memory for ever.</summary>
+    private static readonly TimeSpan LongestStall = TimeSpan.FromMinutes(10);
+
     private readonly KvClient _client;
     private readonly ulong _id;
     private readonly ImageSummary[] _images;
     private readonly ITimer _keeper;
     private volatile int _readGroups;
+    private int _periodsWithoutPage;
 
     private ClusterImage(KvClient client, ImageCut cut, ImageSummary[] images)
     {
         (_client, _id, _images, Moment) = (client, cut.Id, images, cut.Moment);
         _keeper = client.Time.CreateTimer(
-            _ => Task.Factory.StartNew(() => TellUnreadAsync(MaintenanceStep.Keep), CancellationToken.None,
+            _ => Task.Factory.StartNew(KeepAsync, CancellationToken.None,
                 TaskCreationOptions.DenyChildAttach, client.Scheduler),
             null, KeepPeriod, KeepPeriod);
     }
@@ -98,12 +102,17 @@ public sealed class ClusterImage : IAsyncDisposable
         await TellUnreadAsync(MaintenanceStep.Drop);
     }
 
+    private Task KeepAsync() => Interlocked.Increment(ref _periodsWithoutPage) * KeepPeriod < LongestStall
+        ? TellUnreadAsync(MaintenanceStep.Keep)
+        : Task.CompletedTask;
+
     private Task TellUnreadAsync(MaintenanceStep step) => _client.TellAsync(
         _images.Skip(_readGroups).Select(image => image.Descriptor.Group), new MaintenanceRequest(step, _id));
 
     private async Task<ReadOnlyMemory<byte>> ReadPageAsync(
         GroupId group, MaintenanceRequest read, CancellationToken token)
     {
+        Volatile.Write(ref _periodsWithoutPage, 0);
         try
         {
             return (await _client.AskAsync(group, read, token)).Answers;

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using System.Runtime.CompilerServices;
+using System.Globalization;
 using System.Text;
 
 namespace Orleans.Raft.KeyValue;
@@ -25,11 +25,7 @@ public interface IBackup
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterRestore(KvClient client, IBackup backup)
 {
-    /// <summary>
-    /// The old cluster may have given out more versions after the backup, as ETags or fencing tokens. The new one skips
-    /// this many, so that it repeats none of them.
-    /// </summary>
-    private const long SkippedVersions = 1_000_000_000_000;
+    private readonly RestoreSplits _splits = new(client);
 
     /// <summary>The key of a row that exists only while a restore is unfinished. It holds the backup's name.</summary>
     public static ReadOnlyMemory<byte> MarkerKey { get; } = "~orleans/restore"u8.ToArray();
@@ -37,31 +33,33 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <summary>Whether the restore has begun to change the cluster.</summary>
     public bool HasBegun { get; private set; }
 
+    /// <summary>Whether it found rows that others have written since it began. It leaves those as they are.</summary>
+    public bool MetNewerRows { get; private set; }
+
+    private string MarkerPrefix => $"{backup.Name} floor=";
+
     /// <summary>Checks the whole backup and the cluster, and then writes the rows that the cluster lacks.</summary>
     /// <param name="progress">Hears how many rows are done, and how many there are.</param>
     /// <returns>The number of restored rows.</returns>
     /// <exception cref="AdministrationRefusedException">The cluster has other data.</exception>
     public async Task<long> RunAsync(Action<long, long>? progress = null, CancellationToken cancellationToken = default)
     {
-        await client.PrepareMaintenanceAsync("A restore", cancellationToken);
         long total = await CheckBackupAsync(cancellationToken), done = 0;
-        byte[] name = Encoding.UTF8.GetBytes(backup.Name);
-        ReadOnlyMemory<byte>? marker = await client.GetAsync(MarkerKey, default, cancellationToken);
-        if (marker is null) await RequireNoOtherDataAsync(cancellationToken);
-        else RequireOwn(marker.Value, name);
-
-        await using var loader = new RowLoader(client, backup.HighestVersion + SkippedVersions, cancellationToken);
-        await loader.RaiseVersionsAsync();
-        CompareAndSetResult marked =
-            await client.CompareAndSetAsync(MarkerKey, marker, name.AsMemory(), default, cancellationToken);
-        if (!marked.Applied) RequireOwn(marked.Current ?? default, name);
+        long floor = await client.GetAsync(MarkerKey, default, cancellationToken) is { } marker
+            ? FloorOf(marker)
+            : await BeginAsync(cancellationToken);
         HasBegun = true;
         IAsyncEnumerable<BackupRow> rows = backup.ReadAsync(cancellationToken).Where(IsData).Select(row =>
         {
             if (++done % 1024 == 0) progress?.Invoke(done, total);
             return row;
         });
-        await loader.LoadAsync(BackupRows.Changes(ReadClusterAsync(cancellationToken), rows));
+        // No image can be taken while groups split, so it comes first.
+        await using ClusterImage present = await ClusterImage.TakeAsync(client, cancellationToken);
+        await using var loader = new RowLoader(client, floor, cancellationToken);
+        rows = BackupRows.Changes(present.ReadAsync(cancellationToken).Where(IsData), rows);
+        await Tasks.AwaitAllAsync([_splits.RunAsync(cancellationToken), loader.LoadAsync(rows)]);
+        MetNewerRows = loader.MetNewerRows;
         await client.DeleteAsync(MarkerKey, default, cancellationToken);
         return total;
     }
@@ -76,47 +74,73 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
                 || key.StartsWith("~orleans/leaders/"u8) || key.SequenceEqual(MarkerKey.Span));
     }
 
-    private static bool IsLasting(BackupRow row) => row.TimeToLiveMilliseconds == 0 && IsData(row);
-
-    private static void RequireOwn(ReadOnlyMemory<byte> marker, byte[] name)
-    {
-        if (marker.Span.SequenceEqual(name)) return;
-        throw new AdministrationRefusedException("The cluster holds an unfinished restore of another backup "
-            + $"({Encoding.UTF8.GetString(marker.Span)}); no row was written. Restore that one, or start a new cluster.");
-    }
-
     private async Task<long> CheckBackupAsync(CancellationToken token)
     {
-        if (backup.HighestVersion is < 0 or > Operation.MaxVersionFloor - SkippedVersions)
+        if (backup.HighestVersion is < 0 or > Operation.MaxVersionFloor)
             throw new AdministrationRefusedException("The backup's versions are out of range; nothing was written.");
+        StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
         await foreach (BackupRow row in backup.ReadAsync(token).Where(IsData))
         {
-            client.Limits.Check(row.Key, row.Value);
+            limits.Check(row.Key, row.Value);
+            _splits.Add(row);
             rows++;
         }
         return rows;
     }
 
-    /// <summary>The cluster must be empty, or hold an earlier backup of the chain and no later write.</summary>
-    private async Task RequireNoOtherDataAsync(CancellationToken token)
+    /// <summary>Raises the versions and writes the marker.</summary>
+    /// <returns>The floor: all later writes get a higher version.</returns>
+    private async Task<long> BeginAsync(CancellationToken token)
     {
-        if (!await ReadClusterAsync(token).AnyAsync(token)) return;
-        for (IBackup? earlier = backup.Earlier; earlier is not null; earlier = earlier.Earlier)
-        {
-            // Rows of that backup may have expired since it was restored.
-            long highest = earlier.HighestVersion;
-            IAsyncEnumerable<BackupRow> stored = ReadClusterAsync(token).Where(r => IsLasting(r) || r.Version > highest);
-            if (!await BackupRows.Changes(stored, earlier.ReadAsync(token).Where(IsLasting)).AnyAsync(token)) return;
-        }
-        throw new AdministrationRefusedException(
-            "The cluster has data already; nothing was written. Restore into a new, empty cluster.");
+        // The old cluster may have given out ETags and fencing tokens after the backup. A group takes less than one
+        // version per microsecond, so the present time is above them all.
+        long now = (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        long floor = Math.Max(Math.Max(now, backup.HighestVersion), await RequireNoOtherDataAsync(token));
+        await using (var loader = new RowLoader(client, floor, token)) await loader.RaiseVersionsAsync();
+        // A row that was written just now lies below the floor, and would be overwritten.
+        await RequireNoOtherDataAsync(token);
+        byte[] marker = Encoding.UTF8.GetBytes(MarkerPrefix + floor.ToString(CultureInfo.InvariantCulture));
+        CompareAndSetResult marked =
+            await client.CompareAndSetAsync(MarkerKey, default(ReadOnlyMemory<byte>?), marker, default, token);
+        return marked.Current is { } other ? FloorOf(other) : floor;
     }
 
-    private async IAsyncEnumerable<BackupRow> ReadClusterAsync([EnumeratorCancellation] CancellationToken token)
+    private long FloorOf(ReadOnlyMemory<byte> marker)
+    {
+        string text = Encoding.UTF8.GetString(marker.Span);
+        return text.StartsWith(MarkerPrefix, StringComparison.Ordinal)
+            && long.TryParse(text.AsSpan(MarkerPrefix.Length), CultureInfo.InvariantCulture, out long floor)
+            ? floor
+            : throw new AdministrationRefusedException("The cluster holds an unfinished restore of another backup "
+                + $"({text}); no row was written. Restore that one, or start a new cluster.");
+    }
+
+    /// <summary>The cluster must be empty, or hold an earlier backup of the chain and no later write.</summary>
+    /// <returns>The cluster's highest version.</returns>
+    private async Task<long> RequireNoOtherDataAsync(CancellationToken token)
+    {
+        long highest;
+        await using (ClusterImage image = await ClusterImage.TakeAsync(client, token))
+        {
+            highest = image.HighestVersion;
+            if (!await image.ReadAsync(token).AnyAsync(IsData, token)) return highest;
+        }
+        for (IBackup? earlier = backup.Earlier; earlier is not null; earlier = earlier.Earlier)
+            if (await ClusterHoldsAsync(earlier, token)) return highest;
+        throw new AdministrationRefusedException(await ClusterHoldsAsync(backup, token)
+            ? "The cluster has all rows of this backup already; nothing was written."
+            : "The cluster has data already; nothing was written. Restore into a new, empty cluster.");
+    }
+
+    /// <summary>Ignores the backup's rows with a time to live, which may have expired since their restore.</summary>
+    private async Task<bool> ClusterHoldsAsync(IBackup restored, CancellationToken token)
     {
         await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
-        await foreach (BackupRow row in image.ReadAsync(token))
-            if (IsData(row)) yield return row;
+        return !await BackupRows.Changes(image.ReadAsync(token).Where(Counts), restored.ReadAsync(token).Where(Counts))
+            .AnyAsync(token);
+
+        bool Counts(BackupRow row) =>
+            IsData(row) && (row.TimeToLiveMilliseconds == 0 || row.Version > restored.HighestVersion);
     }
 }

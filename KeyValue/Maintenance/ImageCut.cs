@@ -43,7 +43,8 @@ internal sealed class ImageCut(KvClient client, CancellationToken token)
     }
 
     private Task<List<GroupReply>> AskAllAsync(MaintenanceStep step) =>
-        MaintenanceCalls.ForEachAsync(_groups, group => client.AskAsync(group, new MaintenanceRequest(step, Id), token));
+        MaintenanceCalls.ForEachAsync(_groups,
+            group => client.AskAsync(group, new MaintenanceRequest(step, Id), token));
 
     /// <summary>Never repeats a request: the late copy of a hold would begin it anew, after the moment.</summary>
     private Task TellNodesAsync(MaintenanceStep step, GroupId[][] byNode, bool isRehearsal = false) =>

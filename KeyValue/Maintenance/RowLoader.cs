@@ -7,14 +7,17 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="floor">All other writes get higher versions, and their rows are not overwritten.</param>
 internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
 {
-    /// <summary>Arrays of this size stay out of the large object heap.</summary>
-    private const int LoadBytes = 80 << 10;
+    /// <summary>With more under way, attempts on a slow cluster would time out and be sent twice.</summary>
+    private const int LoadBytes = 400 << 10;
 
     /// <summary>A client has one batch on its way to a group, so each load that is under way has its own.</summary>
-    private const int Lanes = 16;
+    private const int Lanes = 4;
 
     private readonly List<Lane> _lanes = [];
     private int _loads;
+
+    /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
+    public bool MetNewerRows { get; private set; }
 
     /// <summary>Raises the versions in all groups to the floor.</summary>
     public async Task RaiseVersionsAsync()
@@ -62,11 +65,11 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
             KvClientOptions options = client.Options with { Timeout = 4 * client.Options.Timeout };
             var sender = new KvClient(
                 new RestoreConnection(client.Connection), client.Time, client.Scheduler, options, client.NextRandom());
-            sender.Learn(new StoreRoutes(client.Ranges!, client.Limits));
             _lanes.Add(new Lane(sender));
         }
         Lane lane = _lanes[_loads++ % Lanes];
         await lane.Work;
+        lane.Client.Learn(new StoreRoutes(client.Ranges!, client.Limits));
         return lane;
     }
 
@@ -88,7 +91,8 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
     private async Task<bool> TrySendAsync(KvClient sender, GroupId group, byte[] operation, TimeSpan deadline)
     {
         OperationAnswer answer = await sender.SendWrite(group, operation, deadline, canMove: false, token);
-        if (answer.Status == AnswerStatus.Ok) return true;
+        if (answer.Status == AnswerStatus.Mismatch) MetNewerRows = true;
+        if (answer.Status is AnswerStatus.Ok or AnswerStatus.Mismatch) return true;
         if (answer.Status != AnswerStatus.WrongRange) throw KvClient.Refused(answer.Status);
         await sender.RefreshRoutesAsync(deadline);
         return false;

@@ -27,12 +27,18 @@ internal sealed class DigestExchange(Replica replica)
     /// <summary>The entry of the latest comparison; null if there was none.</summary>
     public LogIndex? Index => _comparison?.Index;
 
+    /// <inheritdoc cref="ReplicaDigest.Source"/>
+    public ReplicaId Source { private get; set; }
+
     public bool IsIdle => _outvoted.Count == 0;
 
     /// <summary>When a leader starts the next comparison. Groups differ in this, so that few compare at once.</summary>
     public TimeSpan? NextAt => replica.Options.CheckInterval == TimeSpan.Zero || !replica.Maintenance.CanPropose
         ? null
-        : _begunAt + (replica.Options.CheckInterval * (0.75 + (replica.Group.Value * 0.309 % 0.5)));
+        : _begunAt + (replica.Options.CheckInterval * IntervalFactor);
+
+    /// <summary>From 0.75 to 1.25. Steps of the golden ratio spread any number of groups evenly.</summary>
+    private double IntervalFactor => 0.75 + (replica.Group.Value * 0.618 % 1 / 2);
 
     private ulong? Own => _comparison?.DigestOf(replica.Id);
 
@@ -55,33 +61,48 @@ internal sealed class DigestExchange(Replica replica)
         _begunAt = replica.Now;
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
+        // The content of a merge is the data alone, without members and log position.
         ReadLater(_comparison, new GroupStateEncoder(state.Snapshot().ForMerge()), digest: 0);
     }
 
     /// <summary>Ignores a digest that comes before this replica has its own: it asks for all others then.</summary>
     public void OnDigest(ReplicaId from, ReplicaDigest message)
     {
-        if (message.Index != Index || message.Term != _term || Own is not { } own) return;
-        if (!message.IsReply) replica.Send(from, message with { Digest = own, IsReply = true });
+        if (message.IsOutvoted) NoteOutvoted(replica.State.Descriptor.Replicas.Where(member => member.Id == from));
+        if (message.Index != Index || message.Term != _term || Own is null) return;
+        if (!message.IsReply) replica.Send(from, OwnMessage(isReply: true));
         bool agreed = _comparison!.AllAgree;
-        if (!_comparison.TryAdd(from, message.Digest) || _comparison.AllAgree) return;
+        if (!_comparison.TryAdd(from, message.Digest, message.Source)) return;
+        if (_comparison.AllAgree)
+        {
+            if (!_comparison.Missing.Any()) Source = ReplicaId.None;
+            return;
+        }
         if (agreed)
         {
             ReplicaLog.DigestsDiffer(replica.Logger, replica.Host.Name, replica.Group, message.Index);
             replica.Host.Counters.Add(StoreCount.DigestMismatches, 1);
         }
-        _outvoted.AddRange([.. _comparison.Outvoted.Except(_outvoted)]);
+        NoteOutvoted(_comparison.Outvoted);
         if (IsOutvoted)
         {
             Send(MostSends);
             throw new ReplicaStoppedException(
                 $"its data differs from that of the other replicas at {Index}; the group replaces it");
         }
-        if (!IsIdle) replica.Core.Wake(replica.Now);
     }
 
     public byte[] Report() => _comparison!.Encode(expectsMore: _comparison.Missing.Any(
         member => member.Id == replica.Id || !replica.Host.Liveness.IsSuspected(member.Node)));
+
+    private ReplicaDigest OwnMessage(bool isReply) =>
+        new(_term, _comparison!.Index, Own!.Value, isReply, Source, IsOutvoted);
+
+    private void NoteOutvoted(IEnumerable<ReplicaPlacement> members)
+    {
+        _outvoted.AddRange([.. members.Except(_outvoted)]);
+        if (!IsIdle) replica.Core.Wake(replica.Now);
+    }
 
     private void ReadLater(GroupComparison comparison, GroupStateEncoder content, uint digest) =>
         replica.Post(new ContinuationInput(_ => ReadSlice(comparison, content, digest)));
@@ -94,20 +115,18 @@ internal sealed class DigestExchange(Replica replica)
         digest = Crc32C.Append(digest, slice.AsSpan(0, filled));
         ArrayPool<byte>.Shared.Return(slice);
         if (filled == SliceBytes) ReadLater(comparison, content, digest);
-        else if (comparison.TryAdd(replica.Id, digest)) Send(MostSends);
+        else if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
     }
 
-    /// <summary>An outvoted replica goes on sending after it has stopped: the others need its digest to replace it.
-    /// </summary>
+    /// <summary>An outvoted replica goes on sending after it has stopped, until it is removed.</summary>
     private void Send(int times)
     {
         if (!replica.Storage.IsCurrent || (replica.StopReason is not null && !IsOutvoted)) return;
         IEnumerable<ReplicaPlacement> members = IsOutvoted ? _comparison!.Descriptor.Replicas : _comparison!.Missing;
         ReplicaId[] others = [.. members.Select(member => member.Id).Where(id => id != replica.Id)];
-        foreach (ReplicaId other in others)
-            replica.Send(other, new ReplicaDigest(_term, _comparison.Index, Own!.Value, IsReply: false));
+        foreach (ReplicaId other in others) replica.Send(other, OwnMessage(isReply: false));
         replica.Host.FlushLinks();
-        if (others.Length > 0 && times > 1) _resend.Set(ResendAfter, () => Send(times - 1));
+        if (others.Length > 0 && (times > 1 || IsOutvoted)) _resend.Set(ResendAfter, () => Send(times - 1));
     }
 
     private void RemoveOutvoted()

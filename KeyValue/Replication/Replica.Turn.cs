@@ -176,6 +176,7 @@ public sealed partial class Replica
             if (write.Snapshot is { } snapshot)
             {
                 State = Snapshots.Receiver.Adopt(snapshot);
+                Maintenance.Digests.Source = Core.Leader;
                 _changes.Restart(null);
             }
             Storage.Submit(write, this);

@@ -1,5 +1,3 @@
-using Orleans.Raft.Core;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Serves the steps of backups and comparisons. Belongs to the replica's turn.</summary>
@@ -58,7 +56,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
         _ => null,
     };
 
-    /// <summary>An image may be missing because its entry is not applied yet. A later entry removes that doubt.</summary>
+    /// <summary>An image may be missing because its entry is not applied yet. A later entry settles that.</summary>
     private async Task ProposeAndAnswerAsync(RequestInput input, MaintenanceRequest request)
     {
         NoteKind kind = request.Step switch
@@ -68,7 +66,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
             _ => NoteKind.Keep,
         };
         GroupReply reply = await replica.ProposeOwn(new ReplicaNote(kind, request.Id).Encode());
-        if (reply.Status == GroupReplyStatus.Answered && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop))
+        if (reply.Status == GroupReplyStatus.Answered
+            && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop))
         {
             GroupReply? found = await replica.AskAsync<GroupReply>(_ => kind == NoteKind.Compare
                 ? Answer(Digests.Report())
@@ -78,7 +77,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
         replica.Answer(input, reply);
     }
 
-    /// <summary>One request reaches all leaders on this node, so many groups need no more messages than a few.</summary>
+    /// <summary>One request reaches all leaders on this node, so many groups need few messages.</summary>
     private async Task TellLeadersAsync(RequestInput input, MaintenanceRequest request)
     {
         Task<bool?>?[] told = Array.ConvertAll(request.Groups, group => replica.Host.Find(group)?.AskAsync<bool>(

@@ -127,6 +127,7 @@ internal sealed class RequestServer(
             replica.SendElsewhere(request);
             return;
         }
+        // While a backup finds its moment, the write waits. It then comes here again.
         if (replica.Maintenance.Hold.TryHold(request)) return;
         if (!request.IsOwn && !MayPropose(batch.Span, request.Request.Kind))
         {

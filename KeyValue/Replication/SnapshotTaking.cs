@@ -101,6 +101,7 @@ internal sealed class SnapshotTaking
     public void Take()
     {
         IsUnderWay = true;
+        _replica.State.LoadedBytes = 0;
         _ = TakeAsync(_replica.State.Snapshot(), _replica.State.LastApplied, _logBytesApplied);
     }
 
@@ -111,7 +112,8 @@ internal sealed class SnapshotTaking
     private bool IsLogLong()
     {
         long growth = _logBytesApplied - _logBytesAtSnapshot;
-        return growth >= LogBytesToCover
+        // Restored rows take as much space in a snapshot as in the log.
+        return growth - _replica.State.LoadedBytes >= LogBytesToCover
             || (_replica.Host.HasLongLogs && growth >= ShareToCover && _replica.Core.LogBytes > ShareToCover);
     }
 

@@ -31,7 +31,7 @@ internal sealed class WriteHold(Replica replica)
 
     /// <summary>
     /// Proposes to pin the image ahead of the held writes, and releases them. Returns false if the hold was spoiled.
-    /// The entry commits only if no other leader was elected before it was proposed.
+    /// The entry commits only if no other leader has committed an entry before it.
     /// </summary>
     public bool End(ulong image)
     {

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GroupComparison
 {
-    private readonly SortedDictionary<ReplicaId, ulong> _digests = [];
+    private readonly SortedDictionary<ReplicaId, (ulong Digest, ReplicaId Source)> _digests = [];
 
     internal GroupComparison(GroupDescriptor descriptor, LogIndex index) => (Descriptor, Index) = (descriptor, index);
 
@@ -21,13 +21,13 @@ public sealed class GroupComparison
     {
         get
         {
-            ulong?[] votes = [.. Descriptor.Replicas.Where(r => r.Role != ReplicaRole.Learner).Select(r => DigestOf(r.Id))];
+            ulong?[] votes = [.. Descriptor.Replicas.Where(r => r.Role != ReplicaRole.Learner).Select(VoteOf)];
             return votes.FirstOrDefault(vote => 2 * votes.Count(other => other == vote) > votes.Length);
         }
     }
 
     /// <summary>Whether all known digests are equal.</summary>
-    public bool AllAgree => _digests.Values.Distinct().Count() <= 1;
+    public bool AllAgree => _digests.Values.DistinctBy(known => known.Digest).Count() <= 1;
 
     /// <summary>The replicas whose digest differs from that of a majority.</summary>
     public IEnumerable<ReplicaPlacement> Outvoted => Majority is { } majority
@@ -40,11 +40,11 @@ public sealed class GroupComparison
     /// <summary>In a decoded report: whether a missing replica is on a node that seems to be up.</summary>
     internal bool ExpectsMore { get; private init; }
 
-    public ulong? DigestOf(ReplicaId replica) => _digests.TryGetValue(replica, out ulong digest) ? digest : null;
+    public ulong? DigestOf(ReplicaId replica) => _digests.TryGetValue(replica, out var known) ? known.Digest : null;
 
     /// <summary>Returns false, and adds nothing, unless the replica's digest was missing.</summary>
-    internal bool TryAdd(ReplicaId replica, ulong digest) =>
-        Descriptor.Replicas.Any(member => member.Id == replica) && _digests.TryAdd(replica, digest);
+    internal bool TryAdd(ReplicaId replica, ulong digest, ReplicaId source) =>
+        Descriptor.Replicas.Any(member => member.Id == replica) && _digests.TryAdd(replica, (digest, source));
 
     /// <exception cref="InvalidDataException">The bytes are malformed.</exception>
     internal static GroupComparison Decode(ReadOnlySpan<byte> bytes)
@@ -53,9 +53,10 @@ public sealed class GroupComparison
         if (!reader.TryBlock(out ReadOnlySpan<byte> group) || !reader.TryVarint(out ulong index)
             || !reader.TryByte(out byte more))
             throw new InvalidDataException("A group's report on its digests is malformed.");
-        var report = new GroupComparison(GroupDescriptor.Decode(group), new LogIndex(index)) { ExpectsMore = more != 0 };
-        while (reader.TryVarint(out ulong replica) && reader.TryVarint(out ulong digest))
-            report.TryAdd(new ReplicaId(replica), digest);
+        var report = new GroupComparison(GroupDescriptor.Decode(group), new LogIndex(index)) { ExpectsMore = more > 0 };
+        while (reader.TryVarint(out ulong replica) && reader.TryVarint(out ulong digest)
+            && reader.TryVarint(out ulong source))
+            report.TryAdd(new ReplicaId(replica), digest, new ReplicaId(source));
         return report;
     }
 
@@ -65,11 +66,16 @@ public sealed class GroupComparison
         buffer.Block(Descriptor.Encode());
         buffer.Varint(Index.Value);
         buffer.Byte(expectsMore ? (byte)1 : (byte)0);
-        foreach ((ReplicaId replica, ulong digest) in _digests)
+        foreach ((ReplicaId replica, (ulong digest, ReplicaId source)) in _digests)
         {
             buffer.Varint(replica.Value);
             buffer.Varint(digest);
+            buffer.Varint(source.Value);
         }
         return buffer.ToArray();
     }
+
+    /// <summary>A fresh copy may have its source's damage, so the two have only one vote.</summary>
+    private ulong? VoteOf(ReplicaPlacement voter) => _digests.TryGetValue(voter.Id, out var known)
+        && (known.Source.IsNone || DigestOf(known.Source) != known.Digest) ? known.Digest : null;
 }

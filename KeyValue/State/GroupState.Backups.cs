@@ -5,8 +5,12 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The state's part in backups and restores.</content>
 public sealed partial class GroupState
 {
+    /// <summary>Bytes that restores have written since this was reset. Not part of the replicated state.</summary>
+    internal long LoadedBytes { get; set; }
+
     /// <summary>A snapshot in which the prepared writes of the given transactions are applied.</summary>
-    internal static GroupStateSnapshot Settle(GroupStateSnapshot snapshot, TransactionId[] committed, FaultPoints faults)
+    internal static GroupStateSnapshot Settle(
+        GroupStateSnapshot snapshot, TransactionId[] committed, FaultPoints faults)
     {
         if (committed.Length == 0 || faults.Has(FaultPoint.BackupDropsPreparedWrites)) return snapshot;
         GroupState copy = From(snapshot, faults);
@@ -31,27 +35,45 @@ public sealed partial class GroupState
         return AnswerStatus.Ok;
     }
 
+    /// <returns>Mismatch if some rows were left out because they have been written since the restore began.</returns>
     private AnswerStatus Load(in ParsedOperation load)
     {
         var rows = new ByteReader(load.Writes);
+        // Usually all rows lie beyond the stored ones, and need not be looked up.
+        byte[] lastKey = FindLastKey();
+        bool areNew = true;
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
+            areNew &= row.Key.SequenceCompareTo(lastKey) > 0;
             if (!Owns(row.Key) || Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true))
                 return AnswerStatus.WrongRange;
         }
+        LoadedBytes += load.Writes.Length;
         ulong floor = (ulong)load.Number;
         Raise(Level, floor);
         ulong taken = TakeVersion();
+        AnswerStatus status = AnswerStatus.Ok;
         rows = new ByteReader(load.Writes);
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
-            if (_families[(int)row.Family].TryGet(row.Key, out _, out RowMark stored) && stored.Version > floor)
+            if (!areNew && _families[(int)row.Family].TryGet(row.Key, out _, out RowMark old) && old.Version > floor)
+            {
+                status = AnswerStatus.Mismatch;
                 continue;
+            }
             long left = row.TimeToLiveMilliseconds;
             var mark = new RowMark((ulong)row.Version, left == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, left));
             if (row.Version == 0) Delete(row.Family, row.Key, taken);
             else Put(row.Family, row.Key, row.Value, mark);
         }
-        return AnswerStatus.Ok;
+        return status;
+    }
+
+    private byte[] FindLastKey()
+    {
+        byte[] last = [];
+        foreach (OrderedMapCursor cursor in _families.Select(family => family.Cursor()))
+            if (cursor.SeekLast() && cursor.Key.AsSpan().SequenceCompareTo(last) > 0) last = cursor.Key;
+        return last;
     }
 }

@@ -5,6 +5,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>Writes a snapshot's content piece by piece, into buffers of any size; equal states give equal
 /// bytes.</summary>
+/// <remarks>Invariant: within a feature level these bytes never change, because replicas compare their digests.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GroupStateEncoder
 {

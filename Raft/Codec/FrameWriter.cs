@@ -162,6 +162,8 @@ public sealed class FrameWriter
         WriteVarint(digest.Index.Value);
         WriteVarint(digest.Digest);
         WriteBool(digest.IsReply);
+        WriteVarint(digest.Source.Value);
+        WriteBool(digest.IsOutvoted);
     }
 
     private static MessageType TypeOf(RaftMessage message) => message switch

@@ -53,8 +53,8 @@ internal static class MessageReader
             MessageType.SnapshotChunk => ReadChunk(ref reader, term),
             MessageType.SnapshotChunkReply => new SnapshotChunkReply(term, reader.ReadEntryId(), reader.ReadSigned()),
             MessageType.ReplicaRemoved => new ReplicaRemoved(term, reader.ReadVarint()),
-            MessageType.ReplicaDigest =>
-                new ReplicaDigest(term, reader.ReadIndex(), reader.ReadVarint(), reader.ReadBool()),
+            MessageType.ReplicaDigest => new ReplicaDigest(term, reader.ReadIndex(), reader.ReadVarint(),
+                reader.ReadBool(), new ReplicaId(reader.ReadVarint()), reader.ReadBool()),
             MessageType.FallSilent => new FallSilent(term, reader.ReadEntryId(), reader.ReadVarint()),
             MessageType.FallenSilent => new FallenSilent(term, reader.ReadVarint()),
             _ => null,

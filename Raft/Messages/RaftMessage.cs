@@ -133,5 +133,8 @@ public sealed record SnapshotChunkReply(Term Term, EntryId Snapshot, long NextOf
 
 /// <summary>The digest of the sender's state after the entry with this term and index; handled by the driver.</summary>
 /// <param name="IsReply">False asks the receiver for its own digest.</param>
+/// <param name="Source">The replica whose snapshot the sender has installed since all digests were last equal.</param>
+/// <param name="IsOutvoted">The sender differs from a majority, has stopped, and asks to be replaced.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaDigest(Term Term, LogIndex Index, ulong Digest, bool IsReply) : RaftMessage(Term);
+public sealed record ReplicaDigest(
+    Term Term, LogIndex Index, ulong Digest, bool IsReply, ReplicaId Source, bool IsOutvoted) : RaftMessage(Term);

@@ -40,7 +40,8 @@ internal sealed class BackupCommand : ShellCommand
         {
             await TransferReport.RunAsync(context, "backup", "backed up", async progress =>
             {
-                BackupFile? since = arguments.Option("since") is { } word ? await OpenSinceAsync(files, word, path) : null;
+                BackupFile? since =
+                    arguments.Option("since") is { } word ? await OpenSinceAsync(files, word, path) : null;
                 return await WriteAsync(context, isPiped ? null : path, since, progress, cancellationToken);
             }, isApart: isPiped);
         }
@@ -80,7 +81,7 @@ internal sealed class BackupCommand : ShellCommand
     {
         List<BackupFile> chain = await files.OpenChainAsync([TransferFile.PathOf(since)]);
         if (chain.Exists(file => file.Head.Id == files.IdOf(target)))
-            throw new ShellException("BadArgument", $"the new backup would build on '{target}'; write it to another file");
+            throw new ShellException("BadArgument", $"the new backup would build on '{target}'; name another file");
         return chain.Count < BackupFiles.MaxChainLength
             ? chain[0]
             : throw new ShellException("BadArgument", $"{since.Quoted} ends a chain of {chain.Count} backups, which is "

@@ -28,12 +28,13 @@ internal sealed class CheckCommand : ShellCommand
             context.Output.Text($"{group} {(result is null ? "unavailable" : Describe(result))}");
 
         Refuse(result => result is { AllAgree: false, Majority: null }, "ReplicasDiffer",
-            "the replicas differ and no majority agrees, so none was stopped; start the missing nodes, or restore a backup");
+            "the replicas differ and no majority agrees, so none was stopped; see docs/backup.md");
         Refuse(result => result is { AllAgree: false }, "ReplicasDiffer",
             "a replica differs from the majority; it stops and is filled again; check its machine's memory");
         Refuse(result => result is null || result.Missing.Any(), "Unavailable",
             "not all replicas answered; see `status`, and check again");
-        if (only is null && await context.Store.GetAsync(ClusterRestore.MarkerKey, default, cancellationToken) is { } row)
+        if (only is null
+            && await context.Store.GetAsync(ClusterRestore.MarkerKey, default, cancellationToken) is { } row)
             throw RestoreCommand.Unfinished(row);
         context.Output.Ok();
 

@@ -23,24 +23,33 @@ internal sealed class RestoreCommand : ShellCommand
         $"the cluster holds only a part of a backup ({ByteText.Escape(marker.Span)}); let its restore finish, or run "
         + "it again");
 
-    public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
-        CancellationToken cancellationToken) => TransferReport.RunAsync(context, "restore", "restored", async progress =>
+    public override Task ExecuteAsync(
+        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken) =>
+        TransferReport.RunAsync(context, "restore", "restored",
+            progress => RestoreAsync(context, arguments, progress, cancellationToken));
+
+    private static async Task<long> RestoreAsync(
+        ShellContext context, CommandArguments arguments, IProgressSink progress, CancellationToken cancellationToken)
     {
         KvClient client = context.RequireClient();
         using var files = new BackupFiles(context.TakeInput, cancellationToken);
-        List<BackupFile> chain =
-            await files.OpenChainAsync(Enumerable.Range(0, arguments.Count).Select(i => TransferFile.PathOf(arguments[i])));
+        List<BackupFile> chain = await files.OpenChainAsync(
+            Enumerable.Range(0, arguments.Count).Select(i => TransferFile.PathOf(arguments[i])));
         var restore = new ClusterRestore(client, chain[0]);
         try
         {
-            return await restore.RunAsync(
+            long rows = await restore.RunAsync(
                 (done, total) => progress.Report((double)done / total, $"{done} rows"), cancellationToken);
+            if (restore.MetNewerRows)
+                await context.Options.Log.WriteLineAsync("Warning: some keys were written during the restore. They "
+                    + "keep those values, so the cluster differs from the backup.");
+            return rows;
         }
         catch (Exception failure) when (restore.HasBegun
             && failure is KeyValueException or ShellException or IOException or OperationCanceledException)
         {
-            throw new ShellException("RestoreUnfinished", "the cluster may hold only a part of the backup; run the same "
-                + $"restore again. The step that failed says: {failure.Message}");
+            throw new ShellException("RestoreUnfinished", "the cluster may hold only a part of the backup; run the "
+                + $"same restore again. The step that failed says: {failure.Message}");
         }
-    });
+    }
 }

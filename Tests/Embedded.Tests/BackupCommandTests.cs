@@ -42,7 +42,8 @@ public sealed class BackupCommandTests : ShellTests
         File.Move(PathOf("full"), PathOf("renamed"));
         await LinesAsync($"batch del m del z\nrestore {Quoted("third")}");
         Assert.Equal(expected, await LinesAsync(Rows));
-        await LinesAsync($"batch del m del z\nrestore {Quoted("renamed")}\nrestore {Quoted("second")} {Quoted("third")}");
+        await LinesAsync($"batch del m del z\nrestore {Quoted("renamed")}");
+        await LinesAsync($"restore {Quoted("second")} {Quoted("third")}");
         Assert.Equal(expected, await LinesAsync(Rows));
 
         await LinesAsync($"batch del m del z\nrestore {Quoted("renamed")}\nput m later");

@@ -18,9 +18,12 @@ public sealed class SiloBackupTests(RaftTestCluster cluster) : ShellTests
         await SharedCluster.EmptyAsync(cluster.Store);
         Assert.StartsWith("restored 3 rows", (await LinesAsync($"restore '{PathOf("all")}'"))[0]);
         Assert.Equal(before, await LinesAsync(Rows));
-        // On a busy machine a node may count as absent.
-        (string output, _) = await RunAsync("check");
-        Assert.Matches(@"\A(g\d+ (equal|incomplete) index=\d+ .*=[0-9a-f]{8}.*\n){2,}(OK|ERR Unavailable)", output);
+        // On a busy machine a node may count as absent for a while.
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        string output;
+        do (output, _) = await RunAsync("check");
+        while (output.Contains("ERR Unavailable", StringComparison.Ordinal) && !deadline.IsCancellationRequested);
+        Assert.Matches(@"\A(g\d+ equal index=\d+( \S+=[0-9a-f]{8}){3,}\n){2,}OK\n", output);
     }
 
     protected override async Task<ShellHost> StartHostAsync()

@@ -20,7 +20,8 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
     /// <exception cref="ShellException">The file is no backup, is damaged, or has an unknown version.</exception>
     public BackupHead ReadHead()
     {
-        if (file.Length < BackupFormat.Magic.Length || !Read(BackupFormat.Magic.Length).SequenceEqual(BackupFormat.Magic))
+        if (file.Length < BackupFormat.Magic.Length
+            || !Read(BackupFormat.Magic.Length).SequenceEqual(BackupFormat.Magic))
             throw new ShellException(ErrorCode, $"'{name}' is not a backup; name a file that `backup` wrote");
         uint version = ReadNumber();
         if (version != BackupFormat.Version)
@@ -81,7 +82,8 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
         byte[] content = GC.AllocateUninitializedArray<byte>((int)bytes);
         try
         {
-            return _decompressor.Unwrap(packed, content.AsSpan()) == bytes ? content : throw Damaged("a block is short");
+            int unpacked = _decompressor.Unwrap(packed, content.AsSpan());
+            return unpacked == bytes ? content : throw Damaged("a block is short");
         }
         catch (ZstdException failure)
         {

@@ -11,13 +11,14 @@ internal static class FuzzSteps
         var id = new TransactionId(1, (ulong)random.Below(3));
         byte[] key = FuzzBatches.Key(random);
         TransactionContent content = Content(random);
-        return random.Below(9) switch
+        return random.Below(10) switch
         {
             0 or 1 => TransactionStep.Prepare(id, key, random.Below(3), random.Below(2000), content),
             2 => TransactionStep.Decide(id, key, random.Below(3), [Content(random).FindBounds()], content),
             3 => TransactionStep.Finish(id, content.FindBounds().ToRange(), random.OneIn(2)),
             4 => TransactionStep.Forget(id, key),
             5 => TransactionStep.Resolve(id, key, random.Below(3)),
+            6 => FuzzMaintenance.Any(random),
             _ => Operation.Transaction(content.Conditions, content.Writes),
         };
     }
@@ -26,6 +27,7 @@ internal static class FuzzSteps
     public static byte[] Written(byte[] bytes)
     {
         var kind = (OperationKind)bytes[0];
+        if (kind >= OperationKind.Note) return FuzzMaintenance.Written(bytes);
         var content = TransactionContent.Of(bytes, FuzzBatches.Limits);
         if (kind == OperationKind.Batch) return Operation.Batch(content.Writes);
         if (kind == OperationKind.Transaction) return Operation.Transaction(content.Conditions, content.Writes);

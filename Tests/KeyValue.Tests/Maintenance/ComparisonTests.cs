@@ -51,10 +51,24 @@ public sealed class ComparisonTests
         _cluster.CrashNode(followers[0]);
         Replica damaged = Damage(followers[1]);
         GroupComparison result = Check();
-        Assert.Equal((false, null, followers[0]), (result.AllAgree, result.Majority, Assert.Single(result.Missing).Node));
+        Assert.Equal((false, null, followers[0]),
+            (result.AllAgree, result.Majority, Assert.Single(result.Missing).Node));
         Assert.Null(damaged.StopReason);
         _cluster.StartNode(followers[0]);
         RequireReplaced(damaged, followers[1]);
+    }
+
+    [Fact]
+    public void A_damaged_leader_and_its_fresh_copy_do_not_outvote_the_healthy_replica()
+    {
+        NodeName[] followers = _cluster.Followers();
+        Damage(_cluster.Leader());
+        ReplicaId old = _cluster.ReplicaOn(followers[0]).Id;
+        _cluster.ChangeMembers(First, new MembershipChange { Remove = [old] });
+        WaitForSuccessor(old, followers[0]);
+        Assert.NotEqual("good", Bytes.Text(StoredValue(_cluster.ReplicaOn(followers[0]))));
+        Assert.True(Check() is { AllAgree: false, Majority: null });
+        Assert.Null(_cluster.ReplicaOn(followers[1]).StopReason);
     }
 
     private static byte[] StoredValue(Replica replica)
@@ -73,8 +87,7 @@ public sealed class ComparisonTests
 
     private void RequireReplaced(Replica damaged, NodeName node)
     {
-        _cluster.RunUntil(() => _cluster.Nodes[node].Find(First) is { } fresh && fresh.Id != damaged.Id
-            && fresh.Descriptor.Replicas.Count(r => r.Role == ReplicaRole.Voter) == 3, Seconds(60), "a new replica votes");
+        WaitForSuccessor(damaged.Id, node);
         Assert.Equal("failed", damaged.Status.Role);
         Assert.Contains("differs", damaged.StopReason);
         Assert.Equal(1, _cluster.Nodes[node].Counters[StoreCount.DigestMismatches]);
@@ -83,4 +96,9 @@ public sealed class ComparisonTests
         Assert.True(result.AllAgree && !result.Missing.Any());
         _cluster.RunUntil(() => _cluster.ReplicaOn(node).IsAsleep, Seconds(20), "the group is silent again");
     }
+
+    private void WaitForSuccessor(ReplicaId old, NodeName node) =>
+        _cluster.RunUntil(() => _cluster.Nodes[node].Find(First) is { } fresh && fresh.Id != old
+            && fresh.Descriptor.Replicas.Count(r => r.Role == ReplicaRole.Voter) == 3,
+            Seconds(60), "a new replica votes");
 }

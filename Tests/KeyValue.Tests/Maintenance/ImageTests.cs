@@ -99,8 +99,8 @@ public sealed class ImageTests
         GroupRequest whole = new MaintenanceRequest(MaintenanceStep.Read) { Committed = [new(1, 2)] }.Encode();
         for (int length = 0; length < whole.Batch.Length; length++)
         {
-            Assert.Equal(GroupReplyStatus.Malformed,
-                cluster.Execute(cluster.ReplicaOn(cluster.Leader()), whole with { Batch = whole.Batch[..length] }).Status);
+            GroupRequest cut = whole with { Batch = whole.Batch[..length] };
+            Assert.Equal(GroupReplyStatus.Malformed, cluster.Execute(cluster.ReplicaOn(cluster.Leader()), cut).Status);
         }
     }
 

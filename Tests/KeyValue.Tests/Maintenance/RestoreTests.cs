@@ -14,12 +14,12 @@ public sealed class RestoreTests
         .. from letter in "Amz"
            from number in Enumerable.Range(10, 40)
            from family in Enum.GetValues<ColumnFamily>()
-           select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[1000 + number], number, 0),
+           select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[4000 + number], number, 0),
     ];
 
     // Small pages end between the families of one key.
     private readonly StoreCluster _cluster =
-        StoreCluster.Start(new StoreClusterOptions { Groups = 2, Limits = new() { ScanPageBytes = 5000 } });
+        StoreCluster.Start(new StoreClusterOptions { Groups = 2, Limits = new() { ScanPageBytes = 20_000 } });
 
     [Fact]
     public void Rows_keep_their_versions_despite_lost_messages_and_a_split()
@@ -44,7 +44,7 @@ public sealed class RestoreTests
         _cluster.RunFor(Seconds(5));
         Assert.Null(_cluster.Get(client, "A"));
         _cluster.Put(client, "z", "new");
-        Assert.True(_cluster.Run(() => client.ReadAsync("z"))!.Version > Highest);
+        Assert.True(_cluster.Run(() => client.ReadAsync("z"))!.Version > Highest + 1_000_000_000L);
     }
 
     [Fact]
@@ -55,16 +55,32 @@ public sealed class RestoreTests
         connection.Handle = (_, send) => connection.Requests[^1].Batch.Length > 1000 && ++loads > 2
             ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable))
             : send();
-        var restore = new ClusterRestore(_cluster.CreateWrappedClient(_ => connection), new ListedBackup("first", Rows));
+        var restore =
+            new ClusterRestore(_cluster.CreateWrappedClient(_ => connection), new ListedBackup("first", Rows));
         Assert.Throws<UnavailableException>(() => _cluster.Run(() => restore.RunAsync()));
         KvClient client = _cluster.CreateClient();
-        Assert.Equal("first", _cluster.Get(client, "~orleans/restore"));
+        Assert.StartsWith("first ", _cluster.Get(client, "~orleans/restore"));
         Assert.Throws<AdministrationRefusedException>(() => Restore("second", Rows));
 
         _cluster.Put(client, "A10", "acknowledged");
-        Restore("first", Rows);
+        restore = new ClusterRestore(client, new ListedBackup("first", Rows));
+        _cluster.Run(() => restore.RunAsync());
+        Assert.True(restore.MetNewerRows);
         Assert.Equal("acknowledged", _cluster.Get(client, "A10"));
         Assert.Equal(Rows.Skip(1).Select(Describe), _cluster.Read(_cluster.TakeImage()).Skip(1).Select(Describe));
+    }
+
+    [Fact]
+    public void A_group_that_would_grow_large_is_split_in_advance()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = new ControllerOptions() });
+        KvClient client = cluster.CreateClient();
+        cluster.Get(client, "A");
+        var splits = new RestoreSplits(client);
+        byte[] value = new byte[1 << 20];
+        for (int i = 1; i <= 100; i++) splits.Add(Row($"{i:d3}") with { Value = value });
+        cluster.Run(() => splits.RunAsync(default));
+        Assert.Equal(["", "032", "064", "096"], client.Ranges!.Groups.Select(group => Bytes.Text(group.Start)));
     }
 
     [Fact]
@@ -94,7 +110,20 @@ public sealed class RestoreTests
             WriteOf(session, 1, Operation.RaiseVersions(Highest, KeyRange.Prefix("A"))),
             Unsessioned(new ReplicaNote(NoteKind.Pin).Encode()),
         ];
-        Assert.All(requests, request => Assert.Equal(GroupReplyStatus.Malformed, _cluster.Execute(leader, request).Status));
+        Assert.All(requests,
+            request => Assert.Equal(GroupReplyStatus.Malformed, _cluster.Execute(leader, request).Status));
+    }
+
+    [Fact]
+    public void A_row_whose_time_only_ran_down_is_no_change()
+    {
+        BackupRow[] before = [.. "abc".Select(key => Row($"{key}") with { TimeToLiveMilliseconds = 9000 })];
+        BackupRow[] after = [before[0] with { TimeToLiveMilliseconds = 5100 }, before[1]];
+        IAsyncEnumerable<BackupRow> aged = BackupRows.Age(before.ToAsyncEnumerable(), Seconds(4));
+        IAsyncEnumerable<BackupRow> changes = BackupRows.Changes(aged, after.ToAsyncEnumerable());
+        Assert.Equal([false, true], changes.ToBlockingEnumerable().Select(row => row.IsDeletion));
+        Assert.Equal([5000, 9000],
+            BackupRows.Apply(aged, changes).ToBlockingEnumerable().Select(row => row.TimeToLiveMilliseconds));
     }
 
     private static BackupRow Row(string key) => new(ColumnFamily.Default, Bytes.Of(key), Bytes.Of("old"), 7, 0);
@@ -111,6 +140,7 @@ public sealed class RestoreTests
 
         public IBackup? Earlier => null;
 
-        public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) => Content.ToAsyncEnumerable();
+        public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
+            Content.ToAsyncEnumerable();
     }
 }

@@ -32,7 +32,8 @@ internal static class RandomMessages
             14 => new ReplicaRemoved(term, Number(ref random)),
             15 => new FallSilent(term, EntryId(ref random), Number(ref random)),
             16 => new FallenSilent(term, Number(ref random)),
-            17 => new ReplicaDigest(term, Index(ref random), Number(ref random), random.NextBelow(2) == 0),
+            17 => new ReplicaDigest(term, Index(ref random), Number(ref random), random.NextBelow(2) == 0,
+                new ReplicaId(Number(ref random)), random.NextBelow(2) == 0),
             _ => new SnapshotChunkReply(term, EntryId(ref random), (long)random.NextBelow(1_000) - 1),
         };
     }

@@ -25,7 +25,7 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
             {
                 await (random.Next(6) == 0 ? CompareAsync(client) : BackUpAsync(client, random));
             }
-            catch (UnavailableException)
+            catch (KeyValueException failure) when (failure is UnavailableException or UpgradeNeededException)
             {
                 // Faults may prevent a backup. The counts show that not all are prevented.
             }

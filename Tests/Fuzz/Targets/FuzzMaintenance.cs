@@ -1,0 +1,33 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Fuzz;
+
+/// <summary>Notes, and the writes of a restore.</summary>
+internal static class FuzzMaintenance
+{
+    private const int Floor = 50;
+
+    public static byte[] Any(FuzzRandom random) => random.Below(4) switch
+    {
+        0 => new ReplicaNote((NoteKind)(1 + random.Below(4)), random.Number()).Encode(),
+        1 => Operation.RaiseVersions(Floor, KeyRange.Of(FuzzBatches.Key(random))),
+        _ => Operation.Load(Floor, [Row(random), Row(random)], new ByteBuffer()),
+    };
+
+    /// <summary>Reads a well-formed operation, and writes it again.</summary>
+    public static byte[] Written(byte[] bytes)
+    {
+        ParsedOperation read = ParsedOperation.Parse(bytes, FuzzBatches.Limits, out _);
+        var reader = new ByteReader(bytes.AsSpan(1));
+        if (read.Kind == OperationKind.Note && ReplicaNote.TryRead(ref reader, out ReplicaNote note))
+            return note.Encode();
+        if (read.Kind == OperationKind.RaiseVersions)
+            return Operation.RaiseVersions(read.Number, new KeyRange(read.Key.ToArray(), read.End.ToArray()));
+        List<BackupRow> rows = [];
+        for (ReadOnlyMemory<byte> rest = read.Writes.ToArray(); !rest.IsEmpty;) rows.Add(BackupRow.Take(ref rest));
+        return Operation.Load(read.Number, [.. rows], new ByteBuffer());
+    }
+
+    private static BackupRow Row(FuzzRandom random) => new(FuzzBatches.Family(random), FuzzBatches.Key(random),
+        FuzzBatches.Value(random), random.Below(4), 1000 * random.Below(2));
+}
