@@ -66,8 +66,6 @@ public sealed class RaftTestCluster : IAsyncLifetime
             silo.AddOrleansRaft(raft =>
             {
                 raft.Nodes = SiloNames;
-                // A new log file is filled with zeros, which takes long at the default size.
-                raft.LogSegmentBytes = 4 << 20;
                 raft.OpenStorage = (name, context) => NodeStorage.OpenOwnedAsync(OpenDisk(name), context);
                 Configure?.Invoke(raft);
             });

@@ -56,7 +56,7 @@ public sealed class EarlyExpiryTests
         ExpiryTests.RequireAll(cluster, [lease]);
     }
 
-    /// <summary>Restarts the leader, and returns as soon as it serves again. No other replica leads meanwhile.</summary>
+    /// <summary>Restarts the leader, and returns once it serves again. No other replica leads meanwhile.</summary>
     private static NodeName RestartAndElectLeader(StoreCluster cluster)
     {
         NodeName leader = cluster.Leader();
