@@ -156,7 +156,8 @@ internal sealed class SeedNode : IAsyncDisposable
         },
         LogSegmentBytes = LogBytes,
         // The table is tiny, and silos must be able to start and stop while a disk is nearly full.
-        Replica = new ReplicaOptions { SnapshotLogBytes = LogBytes, GuardsSpace = false },
+        // Digests are not compared: a replica that differs would end this seed before it is filled again.
+        Replica = new() { SnapshotLogBytes = LogBytes, GuardsSpace = false, CheckInterval = TimeSpan.Zero },
         Time = StoreClock.Instance,
         Scheduler = TaskScheduler.Default,
         Seed = (ulong)Random.Shared.NextInt64(),
