@@ -70,8 +70,9 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
 
     private async Task UpgradeAsync(string program, int[] silos, params string[] options)
     {
-        Console.WriteLine($"  deploy/upgrade to {(program == _current ? "this build" : "0.1.0")}");
-        Assert.Equal(0, await _silos.RunScriptAsync(silos, options, async silo =>
+        string version = program == _current ? typeof(UpgradeRun).Assembly.GetName().Version!.ToString(3) : "0.1.0";
+        Console.WriteLine($"  deploy/upgrade to {version}");
+        Assert.Equal(0, await _silos.RunScriptAsync(silos, ["--version", version, .. options], async silo =>
         {
             Assert.Equal(0, await _silos.Cluster.TerminateAsync(silo));
             if (kind == UpgradeCase.Disks && silo == 0)

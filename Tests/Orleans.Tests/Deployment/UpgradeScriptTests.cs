@@ -11,15 +11,21 @@ public sealed class UpgradeScriptTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("true", "", "wait a wait wait b wait wait c wait wait", "")]
-    [InlineData("true", "--dry-run", "wait wait wait wait", "")]
+    [InlineData("true", "", "wait a wait wait b wait wait c wait", "")]
+    [InlineData("true", "--dry-run", "wait wait wait", "")]
     [InlineData("echo ERR NotWhole: c is down; false", "", "wait", "c is down\nFinished: none. Not touched: a b c.")]
     [InlineData("! grep -qx b steps", "", "wait a wait wait b wait", "Finished: a. Not touched: c.\nLook at b")]
     [InlineData("touch a.broken", "", "wait a", "the restart of a failed with exit code 1")]
     [InlineData("echo ERR SiloNeeded: g1; [[ $* != *--without* ]]", "", "wait", "--allow-pause")]
-    [InlineData("[[ $* != *--without* ]]", "--allow-pause", "wait a wait wait b wait wait c wait wait", "")]
-    [InlineData("true", "--back", "stat", "uses the new formats")]
-    [InlineData("echo ERR Unavailable; false", "--back", "stat", "formats are unknown")]
+    [InlineData("[[ $* != *--without* ]]", "--allow-pause", "wait a wait wait b wait wait c wait", "")]
+    [InlineData("true", "--back", "wait stat", "uses the new formats")]
+    [InlineData("echo ERR Unavailable; [ $1 = wait ]", "--back", "wait stat", "formats are unknown")]
+    [InlineData("echo ERR UpgradeNeeded; [ $1 = wait ]", "--back --from c", "wait stat c wait", "")]
+    [InlineData("echo ERR Start; [ $(wc -l <steps) != 3 ]", "--from c", "wait c wait wait", "")]
+    [InlineData("echo node a state=up", "--version 0.2.0", "wait a wait status", "a runs version 0.1.0")]
+    [InlineData("echo node s up silo=c; echo health s version=2", "--version 3 --from c",
+        "wait c wait status", "c runs version 2")]
+    [InlineData("echo node c up; echo health c version=2", "--version 2 --from c", "wait c wait status", "")]
     public async Task Silos_are_restarted_in_turn_until_the_first_problem(
         string kv, string options, string steps, string problem)
     {
@@ -33,6 +39,7 @@ public sealed class UpgradeScriptTests : IDisposable
     [InlineData("--timeout")]
     [InlineData("--restart true")]
     [InlineData("--fast")]
+    [InlineData("--from d")]
     [InlineData("a")]
     [InlineData("d,e")]
     public async Task Wrong_arguments_touch_nothing(string options)
