@@ -25,11 +25,11 @@ public sealed class WholenessTests
     [InlineData(1, "follower", 1, 10, "g1 on b does not follow the leader")]
     [InlineData(1, "follower", 2, 9, "g1 on b is catching up")]
     [InlineData(2, "failed", 2, 10, "g1 on c has failed")]
-    public void One_replica_keeps_a_group_from_being_whole(int node, string role, uint term, uint applied, string lack)
+    public void One_replica_can_make_a_group_not_whole(int node, string role, uint term, uint applied, string problem)
     {
-        Assert.Empty(Lacks());
+        Assert.Empty(Problems());
         _replicas[node] = Replica(node, role, term, applied);
-        Assert.StartsWith(lack, Assert.Single(Lacks()));
+        Assert.StartsWith(problem, Assert.Single(Problems()));
     }
 
     [Fact]
@@ -40,7 +40,17 @@ public sealed class WholenessTests
         _nodes[2] = _nodes[2] with { IsUp = false };
         _replicas.RemoveAt(2);
         Assert.Equal(["a has a problem: its disk hangs", "c is down", "d is not a node of the cluster",
-            "g1 on b is being added or removed", "g1 on c is not open"], Lacks("d"));
+            "g1 on b is being added or removed", "g1 on c is not open"], Problems("d"));
+    }
+
+    [Fact]
+    public void All_keys_need_a_group_and_all_groups_as_many_replicas()
+    {
+        GroupReplicas low = new(new GroupDescriptor(s_group, [], [5], 1, 1, _places), _replicas);
+        GroupReplicas high = new(new GroupDescriptor(new GroupId(2), [5], [], 1, 1, _places[..1]), _replicas);
+        Assert.StartsWith("some keys", Assert.Single(new Wholeness([]).FindProblems(Status with { Members = [low] })));
+        Assert.Equal(["g2 has fewer replicas than another group"],
+            new Wholeness([]).FindProblems(Status with { Members = [low, high] }));
     }
 
     [Fact]
@@ -54,7 +64,7 @@ public sealed class WholenessTests
             _replicas[0] = Replica(0, "leader", applied: committed);
             _replicas[1] = Replica(1, applied: committed);
             _replicas[2] = Replica(2, applied: applied);
-            return wholeness.FindLacks(Status).Count == 0;
+            return wholeness.FindProblems(Status).Count == 0;
         }
     }
 
@@ -62,14 +72,14 @@ public sealed class WholenessTests
     public void A_silo_with_two_of_three_slots_is_needed_until_it_has_given_one_back()
     {
         for (int i = 0; i < 3; i++) _nodes[i] = _nodes[i] with { Silo = i < 2 ? "x" : "y" };
-        Assert.Equal(["z does not host its share of the slots"], Lacks("z"));
+        Assert.Equal(["z does not host its share of the slots"], Problems("z"));
         Assert.Equal([s_group], Wholeness.GroupsNeeding("x", Status));
         _nodes[0] = _nodes[0] with { Silo = "z" };
-        Assert.Empty(Lacks("z", "spare"));
+        Assert.Empty(Problems("z", "spare"));
         Assert.Empty(Wholeness.GroupsNeeding("x", Status));
     }
 
-    private IReadOnlyList<string> Lacks(params string[] silos) => new Wholeness(silos).FindLacks(Status);
+    private IReadOnlyList<string> Problems(params string[] silos) => new Wholeness(silos).FindProblems(Status);
 
     private static ReplicaStatus Replica(int node, string role = "follower", uint term = 2, uint applied = 10) =>
         new(s_group, s_names[node], role, new Term(term), new LogIndex(applied), new LogIndex(applied));

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class WaitCommand : ShellCommand
 {
-    private const int LacksShown = 3;
+    private const int ProblemsShown = 3;
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
@@ -49,21 +49,21 @@ internal sealed class WaitCommand : ShellCommand
         long start = time.GetTimestamp();
         while (true)
         {
-            IReadOnlyList<string> lacks;
+            IReadOnlyList<string> problems;
             try
             {
                 ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-                lacks = wholeness.FindLacks(status);
-                if (lacks.Count == 0) return status;
+                problems = wholeness.FindProblems(status);
+                if (problems.Count == 0) return status;
             }
             catch (Exception failure) when (failure is UnavailableException or ShellException { Code: "Timeout" })
             {
-                lacks = [failure.Message];
+                problems = [failure.Message];
             }
             if (time.GetElapsedTime(start) >= limit)
             {
-                throw new ShellException("NotWhole", string.Join("; ", lacks.Take(LacksShown))
-                    + (lacks.Count > LacksShown ? $"; and {lacks.Count - LacksShown} more" : ""));
+                throw new ShellException("NotWhole", string.Join("; ", problems.Take(ProblemsShown))
+                    + (problems.Count > ProblemsShown ? $"; and {problems.Count - ProblemsShown} more" : ""));
             }
             await Task.Delay(Period, time, cancellationToken);
         }

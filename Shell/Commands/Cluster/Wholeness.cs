@@ -12,13 +12,13 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
     private Dictionary<GroupId, LogIndex> _committed = [];
 
     /// <summary>Everything that is missing, in words; empty if the cluster is whole.</summary>
-    public IReadOnlyList<string> FindLacks(ClusterStatus status)
+    public IReadOnlyList<string> FindProblems(ClusterStatus status)
     {
-        List<string> lacks = [.. LacksOfNodes(status), .. status.Members.SelectMany(LacksOf)];
-        if (status.Members.Count == 0) lacks.Add("no group has reported its replicas");
+        List<string> problems =
+            [.. ProblemsOfNodes(status), .. status.Members.SelectMany(ProblemsOf), .. ProblemsOfLayout(status)];
         _committed = status.Members.Where(group => group.Replicas.Count > 0)
             .ToDictionary(group => group.Descriptor.Group, CommitOf);
-        return lacks;
+        return problems;
     }
 
     /// <summary>The groups that have no majority without a silo.</summary>
@@ -34,7 +34,18 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
 
     private static LogIndex CommitOf(GroupReplicas group) => group.Replicas.Max(replica => replica.Commit);
 
-    private IEnumerable<string> LacksOfNodes(ClusterStatus status)
+    private static IEnumerable<string> ProblemsOfLayout(ClusterStatus status)
+    {
+        GroupDescriptor[] groups = [.. status.Members.Select(m => m.Descriptor).Where(g => g.Group != GroupId.Meta)];
+        HashSet<string> starts = [.. groups.Select(group => Convert.ToHexString(group.Start))];
+        if (!starts.Contains("") || !groups.All(group => starts.Contains(Convert.ToHexString(group.End))))
+            yield return "some keys belong to a group of which no replica answers";
+        int most = groups.Select(group => group.Replicas.Count).DefaultIfEmpty().Max();
+        foreach (GroupDescriptor group in groups.Where(group => group.Replicas.Count < most))
+            yield return $"{group.Group} has fewer replicas than another group";
+    }
+
+    private IEnumerable<string> ProblemsOfNodes(ClusterStatus status)
     {
         HashSet<NodeName> used = [.. status.Members.SelectMany(group => group.Descriptor.Replicas).Select(r => r.Node)];
         foreach (NodeStatus node in status.Nodes.Where(n => used.Contains(n.Node) || silos.Contains(HostOf(n))))
@@ -55,7 +66,7 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
             if (slots[silo].Count() < most - 1) yield return $"{silo} does not host its share of the slots";
     }
 
-    private IEnumerable<string> LacksOf(GroupReplicas members)
+    private IEnumerable<string> ProblemsOf(GroupReplicas members)
     {
         GroupId group = members.Descriptor.Group;
         if (members.Replicas.Where(replica => replica.Role == "leader").MaxBy(r => r.Term) is not { } leader)
@@ -66,7 +77,7 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
         LogIndex committed = _committed.GetValueOrDefault(group, CommitOf(members));
         foreach (ReplicaPlacement place in members.Descriptor.Replicas)
         {
-            string? lack = members.Replicas.FirstOrDefault(replica => replica.Node == place.Node) switch
+            string? problem = members.Replicas.FirstOrDefault(replica => replica.Node == place.Node) switch
             {
                 null => "is not open",
                 { Role: "failed" } replica => $"has failed: {replica.Reason}",
@@ -76,7 +87,7 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
                 var replica when replica.Applied < committed => "is catching up",
                 _ => null,
             };
-            if (lack is not null) yield return $"{group} on {place.Node} {lack}";
+            if (problem is not null) yield return $"{group} on {place.Node} {problem}";
         }
     }
 }
