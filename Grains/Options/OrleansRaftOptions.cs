@@ -72,7 +72,7 @@ public sealed class OrleansRaftOptions
     public TimeSpan FrameTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Whether the cluster keeps the formats of the previous version after an upgrade, so that it can go back.
-    /// Features that need the new formats are refused. It has no effect once they are in use. Default false.</summary>
+    /// Features that need the new formats are refused. Do not set it once they are in use. Default false.</summary>
     public bool KeepFormats { get; set; }
 
     /// <summary>Whether the application's grains depend on the store. Then the replicas of a silo that shuts down work

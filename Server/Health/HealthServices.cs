@@ -10,11 +10,11 @@ internal static class HealthServices
         .AddSingleton(provider =>
             new OrleansRaftHealth(provider.GetService<SeedGroup>(), provider.GetService<SeedList>()))
         .AddSingleton<StoreProgress>()
-        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreFollower>();
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
 
     /// <summary>Hands over the store once Orleans has created it. A probe must not create it: that would fix the silo's
     /// address before the silo has read the membership table.</summary>
-    private sealed class StoreFollower(OrleansRaftHealth health, StoreProgress store)
+    private sealed class StoreHandOff(OrleansRaftHealth health, StoreProgress store)
         : ILifecycleParticipant<ISiloLifecycle>
     {
         public void Participate(ISiloLifecycle lifecycle) => health.Follow(store);

@@ -27,11 +27,15 @@ public sealed class OrleansRaftHealth
     public string? WhyNotReady =>
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
-    /// <summary>Why the silo is not ready, or still lacks writes that it missed while it was down. A rolling restart
+    /// <summary>Why the silo is not ready, or still lacks writes that it missed while it was not. A rolling restart
     /// must wait for this. Other silos that are down are no such reason.</summary>
     public async Task<string?> WhyNotCaughtUpAsync()
     {
-        if ((WhyNotLive ?? WhyNotReady) is { } why) return why;
+        if ((WhyNotLive ?? WhyNotReady) is { } why)
+        {
+            _hasCaughtUp = false;
+            return why;
+        }
         if (_hasCaughtUp) return null;
         if (_seeds is { LacksTable: true } && _seeds.Links.Holders.Count < _list!.Holders)
             return "this seed does not hold the membership table yet";

@@ -42,14 +42,14 @@ internal sealed class StoreProgress(SiloNodes nodes, SiloAddresses silos, SiloNe
         Dictionary<GroupId, PeerInfo> leaders = views.SelectMany(view => view?.Peers ?? [])
             .Where(peer => peer.Role == "leader").OrderByDescending(peer => peer.Term).DistinctBy(peer => peer.Group)
             .ToDictionary(peer => new GroupId(peer.Group));
-        if (FindLack() is null) return null;
+        if (FindProblem() is null) return null;
         await Task.Delay(AllowedLag);
-        return FindLack();
+        return FindProblem();
 
-        string? FindLack() => stores.SelectMany(store => Lacks(store, leaders)).FirstOrDefault();
+        string? FindProblem() => stores.SelectMany(store => Problems(store, leaders)).FirstOrDefault();
     }
 
-    private static IEnumerable<string> Lacks(StoreNode store, Dictionary<GroupId, PeerInfo> leaders)
+    private static IEnumerable<string> Problems(StoreNode store, Dictionary<GroupId, PeerInfo> leaders)
     {
         foreach (GroupId group in store.OwnGroups.Except(leaders.Keys))
             yield return $"the leader of {group} has not answered";

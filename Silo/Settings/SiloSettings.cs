@@ -31,7 +31,7 @@ internal sealed record SiloSettings
             + "resolves to one (default 127.0.0.1)."),
         ("ListenAny", "--listen-any", "Listen on all addresses of this machine, not only on --address."),
         .. SecuritySettings.All,
-        ("HealthPort", "--health-port", "The port of /health/live and /health/ready, on all addresses "
+        ("HealthPort", "--health-port", "The port of the probes under /health, on all addresses "
             + "(default: none)."),
         ("Otlp", "--otlp", "Where metrics and traces go: the OTLP endpoint of an OpenTelemetry collector over HTTP, "
             + "such as http://collector:4318 (default: nowhere)."),

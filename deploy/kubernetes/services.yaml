@@ -12,13 +12,15 @@ spec:
     - { name: seed, port: 11110, targetPort: seed }
     - { name: silo, port: 11111, targetPort: silo }
 ---
-# For clients. The name resolves to all ready silos, because an Orleans client connects to each of them.
+# For clients. The name resolves to all silos, because an Orleans client connects to each of them. That includes
+# silos that are not ready: one group without a leader must not cut clients off from the other groups.
 apiVersion: v1
 kind: Service
 metadata:
   name: orleans-raft
 spec:
   clusterIP: None
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: orleans-raft
   ports:

@@ -10,6 +10,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Checks deploy/kubernetes and deploy/systemd. Tests/image runs their commands.</summary>
 public sealed class PlatformFileTests
 {
+    /// <summary>A copy that is unpacked elsewhere finds neither its libraries nor the system's units.</summary>
     private const string Analyzer = "/usr/bin/systemd-analyze";
 
     /// <summary>How long a silo with the default of --stop-within may take to end.</summary>
@@ -31,7 +32,8 @@ public sealed class PlatformFileTests
         Assert.All([Silos.Spec.Selector.MatchLabels, budget.Selector.MatchLabels,
             .. services.Select(service => service.Spec.Selector)], labels => Assert.Equal(pod.Metadata.Labels, labels));
         Assert.Equal("1", budget.MaxUnavailable.Value);
-        Assert.True(services.Single(s => s.Name() == Silos.Spec.ServiceName).Spec.PublishNotReadyAddresses);
+        Assert.Contains(Silos.Spec.ServiceName, services.Select(service => service.Name()));
+        Assert.All(services, service => Assert.True(service.Spec.PublishNotReadyAddresses));
         Assert.All(services.SelectMany(service => service.Spec.Ports), port => Assert.Equal(port.Port,
             pod.Spec.Containers[0].Ports.Single(open => open.Name == port.TargetPort.Value).ContainerPort));
     }
