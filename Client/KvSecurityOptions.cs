@@ -14,7 +14,7 @@ internal sealed class KvSecurityOptions
         ("TlsCert", "The file with this client's certificate and its intermediates, in PEM or PFX."),
         ("TlsKey", "The PEM file with the private key, unless that is in --tls-cert."),
         ("TlsPasswordFile", "The file with the password of the PFX file or of the key."),
-        ("TlsSiloNames", "Trust only silos whose certificates have one of these names, comma-separated."),
+        ("TlsSiloNames", "The names in the silos' certificates, comma-separated. Needed with TLS and a token."),
         ("TokenFile", "The file with the token for data or for administration. OrleansRaft__Token may hold the token "
             + "instead."),
     ];

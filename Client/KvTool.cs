@@ -52,7 +52,7 @@ internal static class KvTool
             string advice = request.Database is null ? "Start one, or name its gateway with --gateways."
                 : "Start one, and check that --database is the one the silos use.";
             await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} can be reached {ways} "
-                + $"({failure.Message}). {advice}");
+                + $"({security?.Problem ?? failure.Message}). {advice}");
             return BadStart;
         }
         var session = new ShellSession(host.Services.GetRequiredService<IKeyValueStore>(),

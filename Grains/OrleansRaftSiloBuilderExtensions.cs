@@ -25,6 +25,7 @@ public static class OrleansRaftSiloBuilderExtensions
         IServiceCollection services = builder.Services;
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
         services.AddOptions<ClusterMembershipOptions>().Configure<IOptions<OrleansRaftOptions>>(TuneMembership);
+        ProtectionReport.AddTo(services);
         services.AddSingleton<SiloAddresses>();
         services.AddSingleton<NodePlaces>();
         services.AddSingleton<SiloTransportClient>();

@@ -14,6 +14,7 @@ internal sealed class ClientSecurity : IDisposable
     private readonly Reloaded<string[]> _tokens;
     private readonly SecurityLog _log;
     private readonly ReloadTimer? _timer;
+    private volatile string? _problem;
     private volatile string? _refusal;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
@@ -25,6 +26,9 @@ internal sealed class ClientSecurity : IDisposable
         Tls = given.UsesTls ? new ClusterTls(given, isSilo: false) : null;
         var token = SettingSource.OfSecret(nameof(given.Token), given.Token, given.TokenFile);
         _tokens = new("tokens", [token], files => TokenList.Parse(token, files[0]));
+        if (Tls is not null && token.IsSet && given.TlsSiloNames is null)
+            throw new SecuritySettingException(nameof(given.TlsSiloNames), "is missing; list the names in the silos' "
+                + "certificates, so that the token is sent to nobody else");
         if (Tls is null && !token.IsSet) return;
         _timer = new ReloadTimer(() =>
         {
@@ -36,12 +40,17 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>Null if traffic is plain.</summary>
     public ClusterTls? Tls { get; }
 
-    /// <summary>The last failure to connect that was due to TLS or the token; null if there was none.</summary>
+    /// <summary>The last failure to connect that may be due to TLS or the token; null if there was none.</summary>
+    public string? Problem => _problem;
+
+    /// <summary>The last such failure that another attempt cannot mend; null if there was none.</summary>
     public string? Refusal => _refusal;
 
     public void Protect(IConnectionBuilder builder)
     {
-        if (Tls is { } tls) builder.ConnectWithTls(tls, (connection, why) => throw Refused(connection, why));
+        if (Tls is { } tls)
+            builder.ConnectWithTls(tls, (connection, why) =>
+                throw Fail(connection, why, isRefusal: connection.Features.Get<TlsHandshake>()!.HasRefused));
         builder.Use(next => connection => GreetAsync(connection, next));
     }
 
@@ -54,15 +63,15 @@ internal sealed class ClientSecurity : IDisposable
         connection.Transport = new DuplexPipe(input, transport.Output);
         try
         {
-            if (_tokens.Value is [string token, ..]) await GatewayGreeting.WriteAsync(transport.Output, token);
+            if (_tokens.Value is [string token, ..]) await SendTokenAsync(connection, transport, token);
             await next(connection);
         }
         // In TLS 1.3 the client's handshake ends before the server has checked the client's certificate.
         catch (Exception failure) when (Tls is not null && !input.HasPassed
             && failure is IOException or OperationCanceledException)
         {
-            throw Refused(connection, "it closed the connection after the TLS handshake, as it does if the client's "
-                + "certificate is missing or not trusted");
+            throw Fail(connection, "the connection ended after the TLS handshake, as it does if the client's "
+                + "certificate is missing or not trusted", isRefusal: false);
         }
         finally
         {
@@ -70,16 +79,27 @@ internal sealed class ClientSecurity : IDisposable
         }
     }
 
-    private async Task RequireWelcomeAsync(ConnectionContext connection, PipeReader input)
+    private async Task SendTokenAsync(ConnectionContext connection, IDuplexPipe transport, string token)
     {
-        if (await GatewayGreeting.ReadAsync(input, CancellationToken.None) is { } why)
-            throw Refused(connection, string.Concat(why.Where(letter => !char.IsControl(letter))));
+        if (Tls is null)
+        {
+            await GatewayGreeting.WriteAsync(transport.Output, "");
+            await RequireWelcomeAsync(connection, transport.Input);
+        }
+        await GatewayGreeting.WriteAsync(transport.Output, token);
     }
 
-    private ConnectionFailedException Refused(ConnectionContext connection, string why)
+    private async Task RequireWelcomeAsync(ConnectionContext connection, PipeReader input)
+    {
+        if (await GatewayGreeting.ReadAsync(input, CancellationToken.None) is { Length: > 0 } why)
+            throw Fail(connection, string.Concat(why.Where(letter => !char.IsControl(letter))), isRefusal: true);
+    }
+
+    private ConnectionFailedException Fail(ConnectionContext connection, string why, bool isRefusal)
     {
         _log.NotConnected(connection.RemoteEndPoint, why);
-        return new ConnectionFailedException(
-            _refusal = $"No connection to the silo at {connection.RemoteEndPoint}: {why}.");
+        string problem = _problem = $"No connection to the silo at {connection.RemoteEndPoint}: {why}.";
+        if (isRefusal) _refusal = problem;
+        return new ConnectionFailedException(problem);
     }
 }

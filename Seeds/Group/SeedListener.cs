@@ -11,6 +11,8 @@ namespace Orleans.Raft.Seeds;
 internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks links, ILogger logger)
     : IAsyncDisposable
 {
+    private const int MaxClientBodyBytes = 64 << 10;
+
     /// <summary>Callers say hello every second, so a connection that is silent for this long is dead.</summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
 
@@ -80,6 +82,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
             using SeedStream stream = await SeedStream.OverAsync(socket, tls, isServer: true, idle.Token);
             await using CancellationTokenRegistration closing = idle.Token.Register(stream.Dispose);
             bool isSilo = tls is not { IsSilo: false };
+            if (!isSilo) stream.MaxBodyBytes = MaxClientBodyBytes;
             bool isOurs = false;
             while (true)
             {
@@ -90,7 +93,11 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
                 if (message.Kind == SeedMessageKind.Hello) isOurs = await GreetAsync(stream, message, isSilo);
                 else if (isOurs && message.Kind == SeedMessageKind.Frame) node.Receive(message.Body.Span);
                 else if (isOurs && message.Kind == SeedMessageKind.Request)
-                    _ = AnswerAsync(stream, message.Call, SeedCodec.DecodeRequest(message.Body));
+                {
+                    Task answered = AnswerAsync(stream, message.Call, SeedCodec.DecodeRequest(message.Body));
+                    // A client may be anonymous, so it gets one request at a time.
+                    if (!isSilo) await answered.WaitAsync(idle.Token);
+                }
                 else throw new InvalidDataException($"it sent an unexpected {message.Kind}");
             }
         }

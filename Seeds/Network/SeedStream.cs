@@ -31,10 +31,12 @@ internal sealed class SeedStream(Stream stream) : IDisposable
 {
     private const byte Version = 1;
     private const int HeaderBytes = 10;
-    private const int MaxBodyBytes = 16 << 20;
 
     // Not disposed of: writers that still wait must get their turn, and then fail on the closed stream.
     private readonly SemaphoreSlim _writing = new(1);
+
+    /// <summary>The largest body that is read.</summary>
+    public int MaxBodyBytes { get; set; } = 16 << 20;
 
     /// <param name="tls">Null for plain text.</param>
     /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>
@@ -70,7 +72,7 @@ internal sealed class SeedStream(Stream stream) : IDisposable
         await stream.ReadExactlyAsync(header, cancellationToken);
         var kind = (SeedMessageKind)header[1];
         int length = BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(6));
-        if (header[0] != Version || !Enum.IsDefined(kind) || length is < 0 or > MaxBodyBytes)
+        if (header[0] != Version || !Enum.IsDefined(kind) || (uint)length > MaxBodyBytes)
             throw new InvalidDataException($"it does not speak version {Version} of the seeds' protocol");
         byte[] body = new byte[length];
         await stream.ReadExactlyAsync(body, cancellationToken);

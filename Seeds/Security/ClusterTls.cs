@@ -37,7 +37,7 @@ internal sealed class ClusterTls
     public TlsPeer Clients { get; init; } = TlsPeer.Certified;
 
     /// <summary>When this process's certificate expires; null if it has none.</summary>
-    public DateTimeOffset? End => _certificates.Value.Own?.TargetCertificate.NotAfter.ToUniversalTime();
+    public DateTimeOffset? CertificateEnd => _certificates.Value.Own?.TargetCertificate.NotAfter.ToUniversalTime();
 
     public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value, expected);
 

@@ -10,6 +10,8 @@ namespace Orleans.Raft.Seeds;
 /// client. It is a mark of four bytes, the length in two little-endian bytes, and UTF-8. Orleans' own first four bytes
 /// are a small length, so the two cannot be confused.
 /// </summary>
+/// <remarks>Without TLS, both first exchange an empty text. So a client that lacks its TLS settings by mistake is
+/// refused before it has sent its token.</remarks>
 internal static class GatewayGreeting
 {
     private const int HeaderBytes = 6;
@@ -55,5 +57,3 @@ internal static class GatewayGreeting
             : throw new EndOfStreamException("The connection was closed before its first message.");
     }
 }
-
-internal sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;

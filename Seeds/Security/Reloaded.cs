@@ -12,6 +12,7 @@ internal sealed class Reloaded<T> where T : class
     private readonly SettingSource[] _sources;
     private readonly Func<byte[][], T> _parse;
     private byte[][] _contents;
+    private byte[][] _lastRead;
     private volatile T _value;
     private string? _problem;
 
@@ -20,7 +21,7 @@ internal sealed class Reloaded<T> where T : class
     public Reloaded(string name, SettingSource[] sources, Func<byte[][], T> parse)
     {
         (_name, _sources, _parse) = (name, sources, parse);
-        _contents = Read();
+        _contents = _lastRead = Read();
         _value = parse(_contents);
     }
 
@@ -32,7 +33,9 @@ internal sealed class Reloaded<T> where T : class
         try
         {
             byte[][] contents = Read();
-            if (!contents.Zip(_contents).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second)))
+            // A file that is still being written can look valid, so a change counts when it is read a second time.
+            if (!AreEqual(contents, Interlocked.Exchange(ref _lastRead, contents))) return;
+            if (!AreEqual(contents, _contents))
             {
                 _value = _parse(contents);
                 _contents = contents;
@@ -40,12 +43,16 @@ internal sealed class Reloaded<T> where T : class
             }
             _problem = null;
         }
-        catch (SecuritySettingException failure)
+        // No caller waits for this, and the next change must still be read.
+        catch (Exception failure)
         {
             if (_problem != failure.Message) SecurityLog.NotReloaded(logger, _name, failure.Message);
             _problem = failure.Message;
         }
     }
+
+    private static bool AreEqual(byte[][] left, byte[][] right) =>
+        left.Zip(right).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second));
 
     private byte[][] Read() => [.. _sources.Select(source => source.Read())];
 }

@@ -42,10 +42,6 @@ internal sealed partial class SecurityLog(ILogger logger)
         + "its files; no restart is needed.")]
     public static partial void Expires(ILogger logger, DateTime end);
 
-    [LoggerMessage(303, LogLevel.Warning, "This silo {Notice}. Anybody who reaches its ports can read and change "
-        + "everything, even without a token. Set OrleansRaft:TlsCert, TlsKey and TlsCa.")]
-    public static partial void Exposed(ILogger logger, string notice);
-
     [LoggerMessage(304, LogLevel.Warning, "Refused a connection from {Caller} to the {Port} port: {Why}.")]
     private static partial void LogConnection(ILogger logger, EndPoint? caller, string port, string why);
 

@@ -34,6 +34,7 @@ internal sealed class SettingSource
         {
             using var file = new FileStream(_path, FileMode.Open, FileAccess.Read,
                 FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            if (!file.CanSeek) throw Refuse("names a pipe; it needs a file that can be read again");
             using var content = new MemoryStream();
             Span<byte> part = stackalloc byte[4096];
             while (content.Length <= MaxBytes && file.Read(part) is > 0 and int count) content.Write(part[..count]);

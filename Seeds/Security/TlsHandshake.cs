@@ -30,6 +30,9 @@ internal sealed class TlsHandshake(TlsCertificates certificates, TlsPeer expecte
 
     public bool IsSilo => Peer is { } peer && certificates.WhyNoSilo(peer) is null;
 
+    /// <summary>Whether this end has refused the other. A handshake can also fail by a timeout.</summary>
+    public bool HasRefused => _refusal is not null;
+
     /// <summary>Why the handshake failed, if it did.</summary>
     public string Problem => _refusal
         ?? "the TLS handshake failed; check that both ends use TLS and trust each other's certificates";

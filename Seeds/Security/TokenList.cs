@@ -6,12 +6,12 @@ internal static class TokenList
     private const int MinLength = 16;
     private const int MaxLength = 1024;
 
-    /// <returns>At least one token; none if the setting is not set.</returns>
-    public static string[] Parse(SettingSource source, byte[] content)
+    /// <returns>None if the setting is not set.</returns>
+    public static string[] Parse(SettingSource source, byte[] content, bool mayBeEmpty = false)
     {
         string[] tokens = SettingSource.TextOf(content)
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        return !source.IsSet || (tokens.Length > 0 && tokens.All(IsToken))
+        return !source.IsSet || ((tokens.Length > 0 || mayBeEmpty) && tokens.All(IsToken))
             ? tokens
             : throw source.Refuse($"must hold one token on each line: {MinLength} to {MaxLength} ASCII characters "
                 + "without spaces, not beginning with '#'. 'openssl rand -hex 32' makes one");

@@ -19,7 +19,8 @@ internal sealed class AccessRules
 {
     private readonly CertificateNames _adminNames;
     private readonly CertificateNames _dataNames;
-    private readonly Reloaded<Dictionary<string, Access>> _tokens;
+    private readonly Reloaded<HashSet<string>> _adminTokens;
+    private readonly Reloaded<HashSet<string>> _dataTokens;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
     public AccessRules(OrleansRaftSiloSecurityOptions options)
@@ -28,7 +29,8 @@ internal sealed class AccessRules
         var data = SettingSource.OfSecret(nameof(options.DataToken), options.DataToken, options.DataTokenFile);
         _adminNames = new CertificateNames(nameof(options.AdminNames), options.AdminNames);
         _dataNames = new CertificateNames(nameof(options.DataNames), options.DataNames);
-        _tokens = new("tokens", [admin, data], files => Index(admin, files[0], data, files[1]));
+        (_adminTokens, _dataTokens) = (LoadHashes(admin), LoadHashes(data));
+        if (_dataTokens.Value.Overlaps(_adminTokens.Value)) throw data.Refuse($"has a token that {admin.Key} has too");
         bool hasAdministrators = admin.IsSet || _adminNames.IsSet;
         Everybody = data.IsSet || _dataNames.IsSet ? Access.None
             : hasAdministrators ? Access.Data : Access.Administration;
@@ -52,17 +54,21 @@ internal sealed class AccessRules
     public Access OfCertificate(X509Certificate2? trusted) => _adminNames.Match(trusted) ? Access.Administration
         : _dataNames.Match(trusted) ? Access.Data : Everybody;
 
-    public Access OfToken(string? hash) => hash is null ? Access.None : _tokens.Value.GetValueOrDefault(hash);
+    /// <summary>A token that has got into both files gives the lesser access.</summary>
+    public Access OfToken(string? hash) => hash is null ? Access.None
+        : _dataTokens.Value.Contains(hash) ? Access.Data
+        : _adminTokens.Value.Contains(hash) ? Access.Administration : Access.None;
 
-    public void Refresh(ILogger logger) => _tokens.Refresh(logger);
-
-    private static Dictionary<string, Access> Index(SettingSource admin, byte[] adminFile, SettingSource data,
-        byte[] dataFile)
+    public void Refresh(ILogger logger)
     {
-        Dictionary<string, Access> tokens =
-            TokenList.Parse(admin, adminFile).Distinct().ToDictionary(Hash, _ => Access.Administration);
-        foreach (string token in TokenList.Parse(data, dataFile).Distinct())
-            if (!tokens.TryAdd(Hash(token), Access.Data)) throw data.Refuse($"has a token that {admin.Key} has too");
-        return tokens;
+        _adminTokens.Refresh(logger);
+        _dataTokens.Refresh(logger);
+    }
+
+    /// <summary>An empty file is a mistake at the start. Later it withdraws the last token.</summary>
+    private static Reloaded<HashSet<string>> LoadHashes(SettingSource source)
+    {
+        TokenList.Parse(source, source.Read());
+        return new("tokens", [source], files => [.. TokenList.Parse(source, files[0], mayBeEmpty: true).Select(Hash)]);
     }
 }

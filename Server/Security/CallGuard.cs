@@ -21,14 +21,12 @@ namespace Orleans.Raft.Server;
 /// </remarks>
 internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, MessagingOptions limits, SecurityLog log)
 {
-    private const int MaxPreambleBytes = 1024;
-
     private static readonly PipeOptions Inline = new(readerScheduler: PipeScheduler.Inline,
         minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
 
     private readonly HashSet<Type> _dataCalls = [];
     private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
-    private bool _hasPassedPreamble;
+    private GrainId _client;
 
     public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
     {
@@ -71,6 +69,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         }
         catch (Exception failure)
         {
+            if (failure is InvalidDataException)
+                log.RefusedConnection(caller.Address, "gateway", $"{failure.Message}; it has {caller.Credentials}");
             await output.CompleteAsync(failure);
         }
         await input.CompleteAsync();
@@ -79,18 +79,16 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <returns>Where the first incomplete message begins.</returns>
     private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
     {
-        if (!_hasPassedPreamble)
+        if (_client.IsDefault)
         {
-            var reader = new SequenceReader<byte>(bytes);
-            if (!reader.TryReadLittleEndian(out int length)) return bytes.Start;
-            if ((uint)length > MaxPreambleBytes) throw new InvalidDataException("The caller is no Orleans client.");
-            if (reader.Remaining < length) return bytes.Start;
-            Copy(bytes.Slice(0, sizeof(int) + length), output);
-            bytes = bytes.Slice(sizeof(int) + length);
-            _hasPassedPreamble = true;
+            if (OrleansPreamble.Find(bytes, serializer) is not { } preamble) return bytes.Start;
+            Copy(preamble.Bytes, output);
+            bytes = bytes.Slice(preamble.Bytes.End);
+            _client = preamble.Client;
         }
         while (OrleansMessage.Find(bytes, limits) is { } message)
         {
+            if (!message.IsFrom(_client, serializer)) throw new InvalidDataException("it names another sender");
             // Responses come from the client's observers, and call nothing.
             if (access == Access.Administration || message.IsResponse || Check(message) is not { } refusal)
                 Copy(message.Bytes, output);
@@ -104,7 +102,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     {
         try
         {
-            if (FindAdministration(message) is not { } call) return null;
+            if (NamePrivileged(message) is not { } call) return null;
             log.RefusedCall(caller.ToString(), call, "an administrator");
             return new KvGrainException(AccessDeniedException.ErrorCode, $"The silo refused {call}, which needs an "
                 + $"administrator's token or certificate. This client has {caller.Credentials}.");
@@ -116,7 +114,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         }
     }
 
-    private string? FindAdministration(OrleansMessage message)
+    private string? NamePrivileged(OrleansMessage message)
     {
         Type type = message.ReadBodyType(serializer) ?? typeof(object);
         if (_dataCalls.Contains(type)) return null;

@@ -40,15 +40,15 @@ internal static class CallRules
     /// arguments. Null for all other methods.</summary>
     public static Func<IInvokable, string?>? FindBatchCheck(Type contract, string method) => method switch
     {
-        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => FindAdministration(
+        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => NamePrivileged(
             new GroupId((uint)call.GetArgument(0)!), (RequestKind)call.GetArgument(1)!, (byte[]?)call.GetArgument(2)),
-        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => FindInBundle(
+        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => NameInBundle(
             (RequestKind)call.GetArgument(0)!, (uint[]?)call.GetArgument(1), (byte[][]?)call.GetArgument(2)),
         _ => null,
     };
 
     /// <summary>Names what needs an administrator in a batch; null if nothing does.</summary>
-    public static string? FindAdministration(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
+    public static string? NamePrivileged(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
     {
         if (kind == RequestKind.Administer)
         {
@@ -62,18 +62,18 @@ internal static class CallRules
         return kind switch
         {
             RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => null,
-            RequestKind.Write => FindCommand(batch),
+            RequestKind.Write => NameCommand(batch),
             _ => $"a request of kind {kind}",
         };
     }
 
-    private static string? FindInBundle(RequestKind kind, uint[]? groups, byte[][]? batches) =>
+    private static string? NameInBundle(RequestKind kind, uint[]? groups, byte[][]? batches) =>
         groups is null || batches is null || groups.Length != batches.Length
             ? "a bundle in an unknown format"
-            : groups.Zip(batches, (group, batch) => FindAdministration(new GroupId(group), kind, batch))
+            : groups.Zip(batches, (group, batch) => NamePrivileged(new GroupId(group), kind, batch))
                 .FirstOrDefault(found => found is not null);
 
-    private static string? FindCommand(ReadOnlySpan<byte> batch)
+    private static string? NameCommand(ReadOnlySpan<byte> batch)
     {
         var commands = new CommandBatchReader(batch);
         while (commands.MoveNext())

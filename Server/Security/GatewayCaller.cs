@@ -10,6 +10,8 @@ internal sealed class GatewayCaller(AccessRules rules, EndPoint? address, TlsHan
     private readonly string? _hash = token is null ? null : AccessRules.Hash(token);
     private readonly Access _certified = rules.OfCertificate(tls?.Peer);
 
+    public EndPoint? Address => address;
+
     /// <summary>Changes when the caller's token is added to a file or removed from it.</summary>
     public Access Access => (Access)Math.Max((int)_certified, (int)rules.OfToken(_hash));
 

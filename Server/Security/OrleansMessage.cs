@@ -31,11 +31,20 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
         if (!reader.TryReadLittleEndian(out int header) || !reader.TryReadLittleEndian(out int body)
             || !reader.TryReadLittleEndian(out int flags)) return null;
         if (header < sizeof(int) || header > limits.MaxMessageHeaderSize || (uint)body > limits.MaxMessageBodySize)
-            throw new InvalidDataException($"A message has a header of {header} bytes and a body of {body} bytes.");
+            throw new InvalidDataException($"it sent a header of {header} bytes and a body of {body} bytes");
         long length = (long)LengthsBytes + header + body;
         return bytes.Length < length
             ? null
             : new OrleansMessage(bytes.Slice(0, length), bytes.Slice(length - body, body), flags);
+    }
+
+    /// <summary>Whether the sender is this client or one of its observers, whose ids begin with the client's.</summary>
+    public bool IsFrom(GrainId client, Serializer serializer)
+    {
+        using SerializerSession session = serializer.SessionPool.GetSession();
+        var reader = Reader.Create(Bytes.Slice(LengthsBytes + sizeof(int) + sizeof(long), Body.Start), session);
+        return IdSpanCodec.ReadRaw(ref reader) == client.Type.Value
+            && IdSpanCodec.ReadRaw(ref reader).AsSpan().StartsWith(client.Key.AsSpan());
     }
 
     /// <summary>The generated type that stands for the called method. The arguments are not read.</summary>

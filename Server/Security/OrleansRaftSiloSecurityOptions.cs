@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
@@ -10,8 +11,6 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     /// <summary>The keys in the configuration. A silo may share it with clients, so theirs are among them.</summary>
     internal static readonly string[] Keys =
         [.. typeof(OrleansRaftSiloSecurityOptions).GetProperties().Select(key => key.Name), "Token", "TokenFile"];
-
-    internal static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];
 
     /// <summary>Whether clients may connect without a certificate. Silos always need one. Default: false.</summary>
     public bool TlsOptionalClientCert { get; set; }
@@ -42,7 +41,7 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
         foreach (string key in section.GetChildren().Select(setting => setting.Key)
             .Except(Keys, StringComparer.OrdinalIgnoreCase))
         {
-            if (KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)))
+            if (SiloProtection.IsSecurityKey(key))
                 throw new SecuritySettingException(key,
                     $"is not a setting; those for security are {string.Join(", ", Keys.Order())}");
         }

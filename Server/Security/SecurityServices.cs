@@ -20,18 +20,7 @@ internal static class SecurityServices
             provider.GetRequiredService<IOptions<OrleansRaftSiloSecurityOptions>>().Value,
             provider.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category)));
         services.AddSingleton<IPostConfigureOptions<SiloConnectionOptions>, SiloPorts>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Report>();
-    }
-
-    /// <summary>Tells the log and the status how the silo is protected.</summary>
-    private sealed class Report(SiloSecurity security, IOptions<EndpointOptions> endpoints,
-        IOptions<OrleansRaftOptions> store) : ILifecycleParticipant<ISiloLifecycle>
-    {
-        public void Participate(ISiloLifecycle lifecycle)
-        {
-            store.Value.CertificateEnd = () => security.Tls?.End;
-            store.Value.Notice = security.DescribeExposure(endpoints.Value);
-            if (store.Value.Notice is { } notice) SecurityLog.Exposed(security.Logger, notice);
-        }
+        services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
+        ProtectionReport.AddTo(services);
     }
 }

@@ -50,7 +50,7 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
     {
         var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint,
             connection.Features.Get<TlsHandshake>(),
-            await InTimeAsync(limit => GatewayGreeting.ReadAsync(connection.Transport.Input, limit)));
+            await InTimeAsync(limit => ReadTokenAsync(connection, limit)));
         if (security.Rules.Everybody == Access.Administration) await next(connection);
         else if (caller.Access != Access.None)
             await new CallGuard(caller, services.GetRequiredService<Serializer>(),
@@ -60,6 +60,14 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
             _log.RefusedConnection(connection.RemoteEndPoint, Gateway, $"it has {caller.Credentials}");
             await RefuseAsync(connection, $"it refuses a client with {caller.Credentials}");
         }
+    }
+
+    private static async Task<string?> ReadTokenAsync(ConnectionContext connection, CancellationToken limit)
+    {
+        string? first = await GatewayGreeting.ReadAsync(connection.Transport.Input, limit);
+        if (first is not "") return first;
+        await GatewayGreeting.WriteAsync(connection.Transport.Output, "");
+        return await GatewayGreeting.ReadAsync(connection.Transport.Input, limit);
     }
 
     /// <summary>Tells the client why, and lets it close the connection. Closing first could discard the text.</summary>

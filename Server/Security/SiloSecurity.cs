@@ -1,6 +1,5 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
@@ -35,19 +34,7 @@ internal sealed class SiloSecurity : IDisposable
 
     public ILogger Logger { get; }
 
-    /// <summary>Says where other machines can reach the silo without TLS; null if they cannot.</summary>
-    public string? DescribeExposure(EndpointOptions endpoints)
-    {
-        IPAddress?[] listening =
-        [
-            endpoints.SiloListeningEndpoint?.Address ?? endpoints.AdvertisedIPAddress,
-            endpoints.GatewayPort == 0 ? null
-                : endpoints.GatewayListeningEndpoint?.Address ?? endpoints.AdvertisedIPAddress,
-        ];
-        return Tls is null && listening.OfType<IPAddress>().FirstOrDefault(a => !IPAddress.IsLoopback(a)) is { } open
-            ? $"listens on {open} without TLS"
-            : null;
-    }
+    public SiloProtection Protection => new(() => Tls?.CertificateEnd);
 
     public void Dispose() => _timer?.Dispose();
 }

@@ -179,8 +179,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             problem.StartsWith($"{SiloSettings.Section}:{option.Key} ({option.Option}) is '",
                 StringComparison.Ordinal))
             // A security setting is named without its value, and also if it is misspelt.
-            || OrleansRaftSiloSecurityOptions.KeyPrefixes.Any(prefix =>
-                problem.StartsWith($"{SiloSettings.Section}:{prefix}", StringComparison.OrdinalIgnoreCase));
+            || Grains.SiloProtection.IsSecurityKey(problem[(SiloSettings.Section.Length + 1)..]);
     }
 
     /// <summary>The value of the kv tool's option <c>--gateways</c>.</summary>

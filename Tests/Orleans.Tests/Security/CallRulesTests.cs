@@ -36,18 +36,18 @@ public sealed class CallRulesTests
     public void Unlisted_kinds_of_request_and_the_meta_group_need_an_administrator()
     {
         byte[] put = Batch(OperationKind.Put);
-        Assert.Equal([0, 1, 2, 3, 5], Allowed(kind => CallRules.FindAdministration(Group, (RequestKind)kind, put)));
-        Assert.Empty(Allowed(kind => CallRules.FindAdministration(GroupId.Meta, (RequestKind)kind, put)));
+        Assert.Equal([0, 1, 2, 3, 5], Allowed(kind => CallRules.NamePrivileged(Group, (RequestKind)kind, put)));
+        Assert.Empty(Allowed(kind => CallRules.NamePrivileged(GroupId.Meta, (RequestKind)kind, put)));
         byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
-        Assert.Equal([0], Allowed(id => CallRules.FindAdministration(new((uint)id), RequestKind.Administer, list)));
+        Assert.Equal([0], Allowed(id => CallRules.NamePrivileged(new((uint)id), RequestKind.Administer, list)));
     }
 
     [Fact]
     public void One_unlisted_command_makes_its_whole_batch_need_an_administrator()
     {
         Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20], Allowed(kind =>
-            CallRules.FindAdministration(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
-        Assert.NotNull(CallRules.FindAdministration(Group, RequestKind.Write, [0xFF]));
+            CallRules.NamePrivileged(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
+        Assert.NotNull(CallRules.NamePrivileged(Group, RequestKind.Write, [0xFF]));
     }
 
     private static IEnumerable<int> Allowed(Func<int, string?> refusal) =>

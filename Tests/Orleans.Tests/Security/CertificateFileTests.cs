@@ -118,6 +118,7 @@ public sealed class CertificateFileTests : IDisposable
     private void RequireEnd(ClusterTls tls, int days)
     {
         tls.Refresh(_log);
-        Assert.Equal(TestAuthority.EndAfter(days), tls.End);
+        tls.Refresh(_log);
+        Assert.Equal(TestAuthority.EndAfter(days), tls.CertificateEnd);
     }
 }

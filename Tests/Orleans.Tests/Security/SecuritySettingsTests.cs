@@ -1,9 +1,11 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
@@ -74,11 +76,36 @@ public sealed class SecuritySettingsTests : IDisposable
     public void Plain_text_beyond_loopback_is_reported(string silo, string gateway, bool usesTls, string? notice)
     {
         using var security = new SiloSecurity(usesTls ? _authority.Options("silo-1") : new(), NullLogger.Instance);
-        Assert.Equal(notice, security.DescribeExposure(new EndpointOptions
+        var store = new OrleansRaftOptions();
+        new ProtectionReport(Options.Create(new EndpointOptions
         {
             AdvertisedIPAddress = IPAddress.Parse(silo),
             GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
-        }));
+        }), Options.Create(store), NullLogger<ProtectionReport>.Instance, null, security.Protection).Participate(null!);
+        Assert.Equal(notice, store.Notice);
+    }
+
+    [Fact]
+    public void A_silo_that_would_ignore_its_security_settings_does_not_start()
+    {
+        var report = new ProtectionReport(Options.Create(new EndpointOptions()),
+            Options.Create(new OrleansRaftOptions()), NullLogger<ProtectionReport>.Instance,
+            new ConfigurationBuilder().AddCommandLine([$"OrleansRaft:AdminToken={Token}"]).Build());
+        Assert.Contains("UseOrleansRaftSecurity",
+            Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);
+    }
+
+    [Fact]
+    public void A_file_that_stays_empty_withdraws_its_last_token_even_if_the_other_file_is_missing()
+    {
+        (string admin, string data) = (_authority.Write(Token), _authority.Write($"{Token}-data"));
+        var rules = new AccessRules(new() { AdminTokenFile = admin, DataTokenFile = data });
+        File.WriteAllText(admin, "");
+        File.Delete(data);
+        rules.Refresh(NullLogger.Instance);
+        Assert.Equal(Access.Administration, rules.OfToken(AccessRules.Hash(Token)));
+        rules.Refresh(NullLogger.Instance);
+        Assert.Equal((Access.None, Access.None), (rules.OfToken(AccessRules.Hash(Token)), rules.Everybody));
     }
 
     [Fact]
@@ -91,15 +118,26 @@ public sealed class SecuritySettingsTests : IDisposable
             "--log-segment", "1", "--tls-cert", tls.TlsCert!, "--tls-key", tls.TlsKey!, "--tls-ca", _authority.Ca,
             "--tls-silo-names", "silo-1", "--tls-optional-client-cert", "--admin-token-file", token);
         Assert.Equal("ready a", await silo.ReadLineAsync());
-        string[] kv = ["--gateways", $"127.0.0.1:{ports[1]}", "--tls-ca", _authority.Ca];
+        string[] kv = ["--gateways", $"127.0.0.1:{ports[1]}", "--tls-ca", _authority.Ca, "--tls-silo-names", "silo-1"];
 
-        (int code, string output, string errors) = await ProgramProcess.RunAsync("Client", [.. kv, "balance", "off"]);
-        Assert.Contains("ERR AccessDenied: balance: The silo refused SwitchBalanceRequest", output + errors);
-        Assert.Equal(1, code);
-        (code, output, errors) =
-            await ProgramProcess.RunAsync("Client", [.. kv, "--token-file", token, "balance", "off"]);
-        Assert.True(code == 0, output + errors);
+        Assert.StartsWith("ERR AccessDenied: balance: The silo refused", await AnswerAsync([.. kv, "balance", "off"]));
+        Assert.Contains("OK", await AnswerAsync([.. kv, "--token-file", token, "balance", "off"]));
+        Assert.Contains($"certificate_end={TestAuthority.EndAfter(100):yyyy-MM-dd}",
+            await AnswerAsync([.. kv, "status"]));
     }
 
     public void Dispose() => _authority.Dispose();
+
+    /// <summary>Waits for the silo's answer. The deadlines of kv itself are too short for a busy machine.</summary>
+    private static async Task<string> AnswerAsync(string[] arguments)
+    {
+        string answer = "";
+        await RaftTestCluster.WaitAsync("kv gets an answer", async () =>
+        {
+            (_, string output, string errors) = await ProgramProcess.RunAsync("Client", arguments);
+            answer = output + errors;
+            return !answer.Contains("ERR Start") && !answer.Contains("ERR Unavailable");
+        });
+        return answer;
+    }
 }

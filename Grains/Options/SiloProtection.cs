@@ -1,0 +1,56 @@
+using System.Net;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>Registered where the security settings are applied.</summary>
+/// <param name="CertificateEnd">Returns null without TLS.</param>
+internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd)
+{
+    private static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];
+
+    /// <summary>Whether a key of the section OrleansRaft is meant for security, even if it is misspelt.</summary>
+    public static bool IsSecurityKey(string key) =>
+        KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+}
+
+/// <summary>Tells the log and the status how the silo is protected. It stops the start of a silo that would ignore its
+/// security settings.</summary>
+internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints, IOptions<OrleansRaftOptions> store,
+    ILogger<ProtectionReport> logger, IConfiguration? configuration = null, SiloProtection? protection = null)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    public static void AddTo(IServiceCollection services) => services.TryAddEnumerable(
+        ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProtectionReport>());
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        if (protection is null && configuration?.GetSection("OrleansRaft").GetChildren()
+            .FirstOrDefault(setting => SiloProtection.IsSecurityKey(setting.Key)) is { } ignored)
+            throw new OrleansConfigurationException($"{ignored.Path} is set, but AddOrleansRaft alone does not apply "
+                + "it. Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.");
+        store.Value.CertificateEnd = protection?.CertificateEnd;
+        if (protection?.CertificateEnd() is not null || FindOpenAddress(endpoints.Value) is not { } open) return;
+        store.Value.Notice = $"listens on {open} without TLS";
+        LogExposed(logger, open);
+    }
+
+    private static IPAddress? FindOpenAddress(EndpointOptions ports)
+    {
+        IPAddress?[] listening =
+        [
+            ports.SiloListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
+            ports.GatewayPort == 0 ? null : ports.GatewayListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
+        ];
+        return listening.FirstOrDefault(address => address is not null && !IPAddress.IsLoopback(address));
+    }
+
+    [LoggerMessage(303, LogLevel.Warning, "This silo listens on {Address} without TLS. Unless something else protects "
+        + "its ports, anybody who reaches them can read and change everything. Set OrleansRaft:TlsCert and TlsCa.")]
+    private static partial void LogExposed(ILogger logger, IPAddress address);
+}

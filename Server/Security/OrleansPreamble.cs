@@ -1,0 +1,36 @@
+using System.Buffers;
+using Orleans.Serialization;
+using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Codecs;
+using Orleans.Serialization.Session;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>What an Orleans client sends before its messages: a length in four little-endian bytes, and an object with
+/// the id that the client has chosen.</summary>
+internal readonly record struct OrleansPreamble(ReadOnlySequence<byte> Bytes, GrainId Client)
+{
+    private const int MaxBytes = 1024;
+
+    /// <summary>Orleans keeps this type internal. Only its own codec is sure to read the same id as Orleans.</summary>
+    public static Type Type { get; } =
+        Type.GetType("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", throwOnError: true)!;
+
+    /// <summary>Null if it has not fully arrived.</summary>
+    /// <exception cref="InvalidDataException">It is too long, or its id is not a random one.</exception>
+    public static OrleansPreamble? Find(ReadOnlySequence<byte> bytes, Serializer serializer)
+    {
+        var start = new SequenceReader<byte>(bytes);
+        if (!start.TryReadLittleEndian(out int length)) return null;
+        if ((uint)length > MaxBytes) throw new InvalidDataException("it is not an Orleans client");
+        if (start.Remaining < length) return null;
+        using SerializerSession session = serializer.SessionPool.GetSession();
+        var reader = Reader.Create(bytes.Slice(sizeof(int), length), session);
+        object? preamble = session.CodecProvider.GetCodec(Type).ReadValue(ref reader, reader.ReadFieldHeader());
+        var client = (GrainId)Type.GetProperty("NodeIdentity")!.GetValue(preamble)!;
+        // A silo's own client has an id that can be guessed. A connection with that id would get the silo's replies.
+        return client.IsClient() && Guid.TryParseExact(client.Key.ToString(), "N", out _)
+            ? new OrleansPreamble(bytes.Slice(0, sizeof(int) + length), client)
+            : throw new InvalidDataException("its id is not that of an external client");
+    }
+}

@@ -1,0 +1,65 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Orleans.Configuration;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+using Orleans.Serialization;
+using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Session;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>The ids that the guard accepts on a connection in memory.</summary>
+[Collection(nameof(SecuredCluster))]
+public sealed class CallGuardTests(SecuredCluster cluster)
+{
+    private const string Client = "sys.client/0123456789abcdef0123456789abcdef";
+
+    private readonly Serializer _serializer = cluster.Silos[0].Get<Serializer>();
+
+    [Theory]
+    [InlineData(Client, Client, null)]
+    [InlineData(Client, $"{Client}+observer", null)]
+    [InlineData(Client, "sys.client/hosted-silo", "another sender")]
+    [InlineData(Client, "echo/0123456789abcdef0123456789abcdef", "another sender")]
+    [InlineData("sys.client/hosted-silo", "sys.client/hosted-silo", "external client")]
+    public async Task A_client_speaks_only_under_its_own_random_id(string client, string sender, string? refusal)
+    {
+        byte[] sent = Encode(GrainId.Parse(client), GrainId.Parse(sender));
+        var log = new LoggedLines();
+        var rules = new AccessRules(new() { AdminToken = SecuredCluster.AdminToken });
+        var guard = new CallGuard(new(rules, null, null, null), _serializer, new SiloMessagingOptions(), new(log));
+        await using var connection = new DefaultConnectionContext
+        {
+            Transport = new DuplexPipe(PipeReader.Create(new MemoryStream(sent)), PipeWriter.Create(Stream.Null)),
+        };
+        using var passed = new MemoryStream();
+        Task running = guard.RunAsync(connection, guarded => guarded.Transport.Input.CopyToAsync(passed));
+        if (refusal is null) await running;
+        else await Assert.ThrowsAsync<InvalidDataException>(() => running);
+        Assert.Equal(refusal is null ? sent : [], passed.ToArray());
+        Assert.Equal(refusal is not null, log.With("Refused", refusal ?? "").Any());
+    }
+
+    /// <summary>A preamble, and a response without a body.</summary>
+    private byte[] Encode(GrainId client, GrainId sender)
+    {
+        Type type = OrleansPreamble.Type;
+        object preamble = Activator.CreateInstance(type)!;
+        type.GetProperty("NodeIdentity")!.SetValue(preamble, client);
+        using SerializerSession session = _serializer.SessionPool.GetSession();
+        ArrayBufferWriter<byte> first = new(), header = new();
+        var writer = Writer.Create(first, session);
+        session.CodecProvider.GetCodec(type).WriteField(ref writer, 0, type, preamble);
+        writer.Commit();
+        writer = Writer.Create(header, session);
+        writer.WriteInt32(2 << 16);
+        writer.WriteInt64(1);
+        IdSpanCodec.WriteRaw(ref writer, sender.Type.Value);
+        IdSpanCodec.WriteRaw(ref writer, sender.Key);
+        writer.Commit();
+        return [.. BitConverter.GetBytes(first.WrittenCount), .. first.WrittenSpan,
+            .. BitConverter.GetBytes((long)header.WrittenCount), .. header.WrittenSpan];
+    }
+}

@@ -1,0 +1,43 @@
+using System.IO.Pipelines;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.Client;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>To whom a client sends its token.</summary>
+public sealed class ClientTokenTests
+{
+    private const string Token = SecuredCluster.AdminToken;
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("it accepts only TLS", false)]
+    public async Task Without_TLS_the_token_waits_for_the_gateways_answer(string answer, bool isSent)
+    {
+        using ClientSecurity security = Create(new() { Token = Token });
+        var builder = new ConnectionBuilder(null!);
+        security.Protect(builder);
+        var gateway = new Pipe();
+        await GatewayGreeting.WriteAsync(gateway.Writer, answer);
+        using var sent = new MemoryStream();
+        await using var connection =
+            new DefaultConnectionContext { Transport = new DuplexPipe(gateway.Reader, PipeWriter.Create(sent)) };
+        Assert.Equal(isSent, await Record.ExceptionAsync(() => builder.Build()(connection)) is null);
+        Assert.Equal(isSent, Encoding.UTF8.GetString(sent.ToArray()).Contains(Token));
+    }
+
+    [Fact]
+    public void With_TLS_a_token_needs_the_names_of_the_silos()
+    {
+        using var authority = new TestAuthority();
+        Assert.Contains("TlsSiloNames", Assert.Throws<SecuritySettingException>(() =>
+            Create(new() { Token = Token, TlsCa = authority.Ca })).Message);
+    }
+
+    private static ClientSecurity Create(OrleansRaftClientSecurityOptions options) =>
+        new(Options.Create(options), NullLoggerFactory.Instance);
+}
