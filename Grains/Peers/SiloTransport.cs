@@ -15,12 +15,13 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 {
     // On the loop, all messages of a frame reach their replicas before the first one's turn. Frames are taken one at a
     // time, or a small one would overtake a large one.
-    private readonly TaskFactory _intake =
-        new(new ConcurrentExclusiveSchedulerPair(nodes.Loop, 1, FrameWindow.MaxFrames).ExclusiveScheduler);
+    private readonly TaskScheduler _intake = new ConcurrentExclusiveSchedulerPair(
+        nodes.Loop, maxConcurrencyLevel: 1, maxItemsPerTask: FrameWindow.MaxFrames).ExclusiveScheduler;
 
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
 
-    public Task Deliver(byte[] frame, string node) => _intake.StartNew(() => Receive(frame, node));
+    public Task Deliver(byte[] frame, string node) => Task.Factory.StartNew(() => Receive(frame, node),
+        CancellationToken.None, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler, _intake);
 
     public Task Pass(byte[] frame, string node)
     {

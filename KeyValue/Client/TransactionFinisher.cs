@@ -40,8 +40,7 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
                 finishing[i] = FinishAsync(id, parts[i].Content.FindBounds().ToRange(), isCommitted, deadline);
             await (finishing is [var only] ? only : Tasks.AwaitAllAsync(finishing));
             if (!isCommitted) return;
-            // A busy client's next batch leaves anyway, and takes this step along.
-            if (client.WaitingCalls < Convoy.LeastCalls) await NextForgettingAsync();
+            await NextForgettingAsync();
             byte[] forget = TransactionStep.Forget(id, decidingKey.Span);
             await client.SendWrite(client.OwnerOf(decidingKey.Span), forget, deadline, canMove: true, default);
         }

@@ -12,7 +12,7 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed class KeyLocks
 {
-    // By column family; null until the first lock.
+    // By column family; null until the first lock. The keys are bytes of prepared parts, which never change.
     private Dictionary<ReadOnlyMemory<byte>, Holders>[]? _families;
 
     // The keys with writers, in order. Only scans need that, so it is kept from a scan until no lock is left.
