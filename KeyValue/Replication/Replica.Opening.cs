@@ -41,7 +41,7 @@ public sealed partial class Replica
         var core = new RaftNode(options, recovered, host.Now);
         bool isSplitOff = own.Base is not null && storage.Recovered.Snapshot is null;
         var replica = new Replica(host, storage, core, state, scheduler, isSplitOff) { AwaitsBase = awaitsBase };
-        if (isSplitOff) replica._changes.Restart(own.Base!.Changes);
+        if (isSplitOff && own.Base!.Changes is { } changes) replica._changes.Restart(changes);
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
             replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval);
         return replica;
