@@ -19,6 +19,9 @@ public sealed partial class OrderedMap
     private long _stamp = 1;
     private long _nodes;
 
+    // The last write added the greatest key, so the next one probably does too, as in a restore.
+    private bool _isAscending;
+
     /// <summary>Grows with every change, so that a cursor over the live map notices that it is outdated.</summary>
     internal long Version { get; private set; }
 
@@ -78,6 +81,8 @@ public sealed partial class OrderedMap
     /// <inheritdoc cref="Set(ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
     internal bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
     {
+        if (_isAscending && TryAddLast(key, value, mark)) return true;
+        _isAscending = false;
         MapPath path = default;
         MapLeaf leaf = OwnLeafFor(key, ref path, out int place, out bool isLast);
         Version++;
@@ -91,6 +96,7 @@ public sealed partial class OrderedMap
         }
         byte[] ownKey = key.ToArray();
         int at = leaf.Bound(key, afterEqual: false);
+        _isAscending = isLast && at == leaf.Count;
         if (leaf.Count == MapNode.Capacity)
         {
             SplitLeaf(ref path, place, isLast, ownKey, ref leaf, ref at);
@@ -149,6 +155,20 @@ public sealed partial class OrderedMap
         int found = leaf.Find(key);
         value = found < 0 ? null : leaf.Values[found];
         return found >= 0;
+    }
+
+    /// <summary>Adds a key without a search, if it is above all others and the last leaf has room.</summary>
+    private bool TryAddLast(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
+    {
+        MapPath path = default;
+        MapNode node = Own(ref _root);
+        for (; node is MapBranch branch; node = Own(ref branch.Children[branch.Count])) path.Add(branch);
+        if (node.Count is 0 or MapNode.Capacity || key.SequenceCompareTo(node.Keys[node.Count - 1]) <= 0) return false;
+        Version++;
+        if (mark.DeadlineMilliseconds != 0) path.NoteDeadline(mark.DeadlineMilliseconds);
+        ((MapLeaf)node).Insert(node.Count, key.ToArray(), value.ToArray(), mark);
+        path.Grow(1, key.Length + value.Length);
+        return true;
     }
 
     private MapNode Own(ref MapNode node)
