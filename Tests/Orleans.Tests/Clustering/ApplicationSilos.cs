@@ -61,6 +61,9 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // A client may throw if its stop is cancelled.
+        foreach (IHost client in _running.Keys.Where(host => host.Services.GetService<ILocalSiloDetails>() is null))
+            await StopAsync(client);
         // In an orderly stop, the grains of the last silo would wait for a majority that is gone.
         await Task.WhenAll(_running.Keys.Select(host => StopAsync(host, isOrderly: false)));
         Directory.Delete(_directory, recursive: true);

@@ -39,6 +39,7 @@ public sealed class OrderedStartTests : IAsyncLifetime
 
         await _silos.StopAsync(hosts[2]);
         Assert.StartsWith("ERR NotWhole: ", await WaitAsync(client, "--timeout", "0"));
+        await _silos.StopAsync(client);
         for (int i = 0; i < 8; i++) await hosts[0].Get<IKeyValueStore>().PutAsync($"{i}", new string('x', 500_000));
         await RaftTestCluster.WaitAsync("a and b have caught up", async () =>
             await hosts[0].Get<OrleansRaftHealth>().WhyNotCaughtUpAsync() is null
