@@ -20,6 +20,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
 
+    // The scheduler is hidden: to run a continuation inline, it would block a thread of the loop and wait for the loop.
     public Task Deliver(byte[] frame, string node) => Task.Factory.StartNew(() => Receive(frame, node),
         CancellationToken.None, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler, _intake);
 
