@@ -34,7 +34,9 @@ public sealed class RepairTests : IAsyncLifetime
 
         foreach (string node in Lost) Directory.Move(FolderOf($".{node}"), FolderOf(node));
         await StartAsync();
-        Assert.Matches("^new\nERR Refused: .*node-1 was removed", await RunAsync("get a\nstart node-1", exitCode: 1));
+        // The controller or the remaining node refuses it, whichever knows first.
+        Assert.Matches("^new\nERR Refused: .*node-1 was (removed|expelled)",
+            await RunAsync("get a\nstart node-1", exitCode: 1));
         foreach (string node in Lost) Directory.Delete(FolderOf(node), recursive: true);
         await RunAsync("node add node-1\nnode add node-2");
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
