@@ -5,7 +5,6 @@ namespace Orleans.Raft.Storage;
 /// <summary>A real open file; all its operations run on one <see cref="DiskThread"/>.</summary>
 internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk) : IDiskFile
 {
-    private readonly DirectWrites _direct = new(handle);
     private long _length = RandomAccess.GetLength(handle);
     private bool _lengthChanged = true;
 
@@ -16,7 +15,6 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
 
     public ValueTask<int> ReadAsync(long offset, Memory<byte> buffer) => new(thread.RunAsync("read", path, () =>
     {
-        _direct.End();
         int total = 0;
         while (total < buffer.Length)
         {
@@ -57,7 +55,7 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
 
     private void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        if (!flushToDisk || !_direct.TryWrite(offset, bytes)) RandomAccess.Write(handle, bytes, offset);
+        RandomAccess.Write(handle, bytes, offset);
         if (offset + bytes.Length <= _length) return;
         _length = offset + bytes.Length;
         _lengthChanged = true;

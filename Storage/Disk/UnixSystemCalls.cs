@@ -11,7 +11,7 @@ internal static partial class UnixSystemCalls
     private const int LockNonBlocking = 4;
     private const int FullFlush = 51; // F_FULLFSYNC of macOS.
     private const int Interrupted = 4;
-    public const int InvalidArgument = 22;
+    private const int InvalidArgument = 22;
     private const int NoSuchControl = 25;
     private static readonly int NotSupported = OperatingSystem.IsMacOS() ? 45 : 95;
     private static readonly int CloseOnExec = OperatingSystem.IsMacOS() ? 0x1000000 : 0x80000;
@@ -43,20 +43,6 @@ internal static partial class UnixSystemCalls
     public static bool TryLock(SafeFileHandle file) =>
         Repeat((int)file.DangerousGetHandle(), static descriptor =>
             flock(descriptor, LockExclusive | LockNonBlocking)) == 0;
-
-    /// <summary>On Linux, makes a file's reads and writes bypass the page cache, or use it again. False if the file
-    /// system or the processor is not known to allow it.</summary>
-    public static bool TrySetDirect(SafeFileHandle file, bool isDirect)
-    {
-        const int SetFlags = 4; // F_SETFL. The files have none of the other flags that it changes.
-        int direct = RuntimeInformation.ProcessArchitecture switch
-        {
-            Architecture.X64 => 0x4000,
-            Architecture.Arm64 => 0x10000,
-            _ => 0,
-        };
-        return direct != 0 && fcntl((int)file.DangerousGetHandle(), SetFlags, isDirect ? direct : 0) == 0;
-    }
 
     /// <summary>Makes a system call again as long as a signal interrupts it: until then it has done nothing, and that
     /// is no failure.</summary>
@@ -101,10 +87,6 @@ internal static partial class UnixSystemCalls
     [LibraryImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int fcntl(int descriptor, int command);
-
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int fcntl(int descriptor, int command, nint argument);
 
     [LibraryImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

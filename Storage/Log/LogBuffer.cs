@@ -14,7 +14,7 @@ internal sealed class LogBuffer(uint seed)
     private const int KeptBytes = 20 << 20;
 
     // Begins where a page of the file does.
-    private ArraySegment<byte> _bytes = PageMemory.Allocate(64 << 10);
+    private byte[] _bytes = NewArray(64 << 10);
     private int _length;
 
     /// <summary>Bytes of the batch's first page that are written already.</summary>
@@ -37,9 +37,9 @@ internal sealed class LogBuffer(uint seed)
 
     public void Begin()
     {
-        if (_bytes.Count > KeptBytes)
+        if (_bytes.Length > KeptBytes)
         {
-            ArraySegment<byte> smaller = PageMemory.Allocate(64 << 10);
+            byte[] smaller = NewArray(64 << 10);
             _bytes.AsSpan(0, LeadBytes).CopyTo(smaller);
             _bytes = smaller;
         }
@@ -116,13 +116,16 @@ internal sealed class LogBuffer(uint seed)
         formation.CopyTo(record[LogFormat.FormationHeaderBytes..]);
     }
 
+    // Pinned, so that writing needs no pin of its own; on the pinned heap an array is never moved.
+    private static byte[] NewArray(int length) => GC.AllocateUninitializedArray<byte>(length, pinned: true);
+
     private Span<byte> Reserve(int count)
     {
         int needed = checked(_length + count);
-        if (needed > _bytes.Count)
+        if (needed > _bytes.Length)
         {
-            long wanted = Math.Max((long)needed + LogFormat.PageBytes, _bytes.Count * 2L);
-            ArraySegment<byte> larger = PageMemory.Allocate((int)Math.Min(Array.MaxLength - LogFormat.PageBytes, wanted));
+            long wanted = Math.Max((long)needed + LogFormat.PageBytes, _bytes.Length * 2L);
+            byte[] larger = NewArray((int)Math.Min(Array.MaxLength, wanted));
             _bytes.AsSpan(0, _length).CopyTo(larger);
             _bytes = larger;
         }

@@ -212,10 +212,10 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
 
     private static async ValueTask FillAsync(IDiskFile file, int length, ActivityGate gate)
     {
-        Memory<byte> zeros = PageMemory.Allocate(Math.Min(length, FillBytes));
+        byte[] zeros = new byte[Math.Min(length, FillBytes)];
         for (int offset = 0; offset < length; offset += zeros.Length)
         {
-            await file.WriteAsync(offset, zeros[..Math.Min(zeros.Length, length - offset)]);
+            await file.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, length - offset)));
             gate.ThrowIfClosed();
         }
     }

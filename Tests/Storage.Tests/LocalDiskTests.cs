@@ -35,25 +35,6 @@ public sealed class LocalDiskTests : IDisposable
         if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>Whole pages bypass the system's cache, and other writes and all reads use it.</summary>
-    [Fact]
-    public async Task Writes_of_pages_and_of_single_bytes_are_read_as_they_were_made()
-    {
-        await using var disk = new LocalDisk(Directory.CreateDirectory(_directory).FullName);
-        await using IDiskFile file = await disk.OpenAsync("mixed.log", create: true);
-        Memory<byte> pages = PageMemory.Allocate(2 * PageMemory.PageBytes);
-        for (byte round = 1; round <= 2; round++)
-        {
-            pages.Span.Fill(round);
-            await file.WriteAndFlushAsync(0, pages);
-            await file.WriteAsync(PageMemory.PageBytes - 1, new byte[] { 9, 9 });
-            await file.WriteAndFlushAsync(PageMemory.PageBytes, pages);
-            byte[] read = new byte[3];
-            await file.ReadAsync(PageMemory.PageBytes - 2, read);
-            Assert.Equal([round, 9, round], read);
-        }
-    }
-
     internal static Task WriteAsync(IReplicaStorage replica, ulong number, LogEntry[] entries)
     {
         var waiter = new Waiter { Until = number };
