@@ -13,6 +13,9 @@ internal sealed class ClusterAdministration(
     private const int MaxFailures = 3;
     private const int Routers = 64;
 
+    /// <summary>How many routers are asked to find a gateway that is newer than 0.1.0, beyond one for each node.</summary>
+    private const int SpareTries = 8;
+
     private int _key;
 
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default)
@@ -20,6 +23,7 @@ internal sealed class ClusterAdministration(
         Exception? last = null;
         int failures = 0;
         bool wasAnswered = false;
+        ClusterStatus? status = null;
         // A silo that is starting knows no cluster yet, though others may. Each router may have another gateway.
         for (int asked = 0; asked < Routers && failures < MaxFailures; asked++)
         {
@@ -36,10 +40,14 @@ internal sealed class ClusterAdministration(
                 continue;
             }
             ClusterViewMessage view = await call;
-            if (view.Formation is { } formation)
-                return ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]);
             wasAnswered = true;
+            if (view.Formation is not { } formation) continue;
+            status = ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]);
+            // A gateway of 0.1.0 drops the nodes' versions and health, which matter most during an upgrade.
+            bool lacksHealth = view.Silos.Any(silo => silo.Node is { Version: null });
+            if (!lacksHealth || asked >= view.Silos.Length + SpareTries) break;
         }
+        if (status is not null) return status;
         if (wasAnswered) throw new UnavailableException("The cluster has not formed yet: start all of its silos.");
         throw new UnavailableException("No gateway reported the cluster's status "
             + $"({last?.Message ?? "no answer in time"}). Check that a silo can be reached.");
