@@ -63,7 +63,7 @@ internal sealed class RivalsCommand(BenchOptions options)
         {
             foreach (DnsEndPoint[] gateways in clusters)
             {
-                clients.Add(await SiloClient.ConnectAsync(EndpointList.Join(gateways), cancellation));
+                clients.Add(await SiloClient.ConnectAsync(EndpointList.Format(gateways), cancellation));
                 await comparison.AddAsync(new SiloContender(gateways, clients[^1].Silos), cancellation);
             }
             foreach (IContender rival in rivals) await comparison.AddAsync(rival, cancellation);

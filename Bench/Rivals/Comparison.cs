@@ -21,7 +21,7 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
     /// <summary>Fills a store and warms it up, so that its hot code and its client's are fully compiled.</summary>
     public async Task AddAsync(IContender store, CancellationToken cancellationToken)
     {
-        string endpoints = EndpointList.Join(store.Endpoints);
+        string endpoints = EndpointList.Format(store.Endpoints);
         progress.WriteLine($"filling and warming up {endpoints}");
         string name = await store.PrepareAsync(plan, cancellationToken);
         if (_entrants.Exists(other => other.Name == name)) name += $" at {endpoints}";

@@ -17,5 +17,5 @@ internal static class EndpointList
 
     public static string Text(DnsEndPoint endpoint) => $"{endpoint.Host}:{endpoint.Port}";
 
-    public static string Join(IEnumerable<DnsEndPoint> endpoints) => string.Join(',', endpoints.Select(Text));
+    public static string Format(IEnumerable<DnsEndPoint> endpoints) => string.Join(',', endpoints.Select(Text));
 }

@@ -80,7 +80,7 @@ internal sealed partial class ZooKeeperContender(IReadOnlyList<DnsEndPoint> memb
             Match status = LeaderStatus().Match(await reader.ReadToEndAsync(cancellationToken));
             if (status.Success) return (member, status.Groups[1].Value);
         }
-        throw new BenchException($"None of {EndpointList.Join(members)} is a leader of ZooKeeper; name all members.");
+        throw new BenchException($"None of {EndpointList.Format(members)} is a leader of ZooKeeper; name all members.");
     }
 
     private static async Task<Stream> ConnectAsync(DnsEndPoint member, CancellationToken cancellationToken)

@@ -27,7 +27,7 @@ public sealed class RaftLockProvider : IDistributedLockProvider
     /// <summary>Returns the lock with a name, without acquiring it. Any text is a valid name; case matters.</summary>
     public RaftLock CreateLock(string name) => Create("locks", name);
 
-    /// <summary>Returns the election with a name, without joining it. A lock of the same name is unrelated.</summary>
+    /// <summary>Returns the election with a name, without campaigning. A lock of that name is unrelated.</summary>
     public LeaderElection CreateElection(string name) => new(Create("leaders", name));
 
     IDistributedLock IDistributedLockProvider.CreateLock(string name) => CreateLock(name);

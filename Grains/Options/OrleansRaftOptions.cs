@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
@@ -55,6 +56,7 @@ public sealed class OrleansRaftOptions
     public int LogSegmentBytes { get; set; } = StoreNodeOptions.DefaultLogSegmentBytes;
 
     /// <summary>How this silo combines the requests of several clients into one batch.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public RequestJoinerOptions Joiner { get; set; } = new();
 
     /// <summary>How <see cref="Interfaces.IKvGrain"/>'s calls for applications behave on this silo.</summary>

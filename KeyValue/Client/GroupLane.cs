@@ -82,7 +82,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private async Task PumpAsync()
     {
-        // A lane that was idle joins those that wait to leave, or it would send its first call alone.
+        // A lane that was idle leaves with the lanes that are waiting, or it would send its first call alone.
         if (Convoy?.Boarding is { } boarding)
         {
             await boarding;

@@ -99,6 +99,7 @@ public sealed partial class KvClient
     }
 
     /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
+    /// <remarks>Unlike <see cref="RangeMap.OwnersOf"/>, this need not parse the encoded transaction.</remarks>
     private static GroupId? FindSoleOwner(
         RangeMap ranges, IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes)
     {

@@ -15,10 +15,10 @@ public sealed record KvClientOptions
     /// <summary>The longest wait before a batch is sent again. Default 100 ms.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Bytes of operations joined into one batch; a larger operation travels alone. Default 60 KiB.</summary>
+    /// <summary>The most bytes of operations in one batch; a larger operation travels alone. Default 60 KiB.</summary>
     public int MaxBatchBytes { get; init; } = 60 << 10;
 
-    /// <summary>Operations joined into one batch. Default 1,024, the session window.</summary>
+    /// <summary>The most operations in one batch. Default 1,024, the session window.</summary>
     public int MaxBatchOperations { get; init; } = 1024;
 
     /// <summary>Calls waiting in this client; more throw <see cref="UnavailableException"/> at once. Default

@@ -25,7 +25,7 @@ internal sealed class WatchPositions
     /// <summary>Starts the watch again. Answers to earlier requests no longer count.</summary>
     public void Restart() => _all = [Whole()];
 
-    /// <summary>Divides positions that span several groups, and joins neighbours in one group that have the same
+    /// <summary>Divides positions that span several groups, and combines neighbours in one group that have the same
     /// version. A position that waits for an answer stays as it is.</summary>
     public void Arrange(RangeMap groups)
     {
@@ -44,9 +44,10 @@ internal sealed class WatchPositions
                 bool endsHere = group.End.Length == 0
                     || (position.End.Length > 0 && position.End.AsSpan().SequenceCompareTo(group.End) <= 0);
                 byte[] end = endsHere ? position.End : group.End;
-                bool joins = arranged.Count > 0 && arranged[^1] is { IsAsked: false } last && last.Version == position.Version
+                bool extendsLast = arranged.Count > 0 && arranged[^1] is { IsAsked: false } last
+                    && last.Version == position.Version
                     && groups.Find(last.Start).Group == group.Group;
-                if (joins) arranged[^1] = new WatchPosition(arranged[^1].Start, end, position.Version);
+                if (extendsLast) arranged[^1] = new WatchPosition(arranged[^1].Start, end, position.Version);
                 else arranged.Add(new WatchPosition(start, end, position.Version));
                 if (endsHere) break;
                 start = end;

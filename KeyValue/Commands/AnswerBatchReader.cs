@@ -18,7 +18,7 @@ public ref struct AnswerBatchReader
     public AnswerBatchReader(ReadOnlySpan<byte> batch)
     {
         _reader = new ByteReader(batch);
-        if (!BatchHeader.TryRead(ref _reader, out int count)) throw Malformed();
+        if (!BatchPrefix.TryRead(ref _reader, out int count)) throw Malformed();
         Count = _left = count;
     }
 
@@ -81,10 +81,10 @@ public ref struct AnswerBatchReader
         ReadOnlySpan<byte> from = _reader.Rest;
         for (int i = 0; i < count; i++) MoveNext();
         ReadOnlySpan<byte> taken = from[..^_reader.Rest.Length];
-        byte[] slice = GC.AllocateUninitializedArray<byte>(BatchHeader.Bytes + taken.Length);
-        slice[0] = BatchHeader.Version;
+        byte[] slice = GC.AllocateUninitializedArray<byte>(BatchPrefix.Bytes + taken.Length);
+        slice[0] = BatchPrefix.Version;
         System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(slice.AsSpan(1), (uint)count);
-        taken.CopyTo(slice.AsSpan(BatchHeader.Bytes));
+        taken.CopyTo(slice.AsSpan(BatchPrefix.Bytes));
         return slice;
     }
 

@@ -21,7 +21,7 @@ public sealed class AnswerBatchWriter
     /// <summary>Starts an empty batch.</summary>
     public void Reset()
     {
-        BatchHeader.Start(_buffer);
+        BatchPrefix.Start(_buffer);
         Count = 0;
         _page = -1;
     }
@@ -101,12 +101,12 @@ public sealed class AnswerBatchWriter
 
     /// <summary>Adds all answers of another batch.</summary>
     /// <exception cref="ArgumentException">The batch's header is invalid; nothing was added.</exception>
-    public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchHeader.AppendItems(_buffer, otherBatch);
+    public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchPrefix.AppendItems(_buffer, otherBatch);
 
     /// <summary>The batch, as an array of its own.</summary>
     public byte[] ToArray()
     {
-        BatchHeader.SetCount(_buffer, Count);
+        BatchPrefix.SetCount(_buffer, Count);
         return _buffer.ToArray();
     }
 

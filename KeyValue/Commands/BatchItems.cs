@@ -11,7 +11,7 @@ internal ref struct BatchItems
     public BatchItems(ReadOnlySpan<byte> batch)
     {
         Bytes = new ByteReader(batch);
-        IsMalformed = !BatchHeader.TryRead(ref Bytes, out int count);
+        IsMalformed = !BatchPrefix.TryRead(ref Bytes, out int count);
         Count = _left = count;
     }
 

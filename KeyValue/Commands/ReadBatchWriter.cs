@@ -27,7 +27,7 @@ public sealed class ReadBatchWriter
     /// <summary>Starts an empty batch.</summary>
     public void Reset()
     {
-        BatchHeader.Start(_buffer);
+        BatchPrefix.Start(_buffer);
         Count = 0;
     }
 
@@ -76,12 +76,12 @@ public sealed class ReadBatchWriter
     /// <summary>Adds all reads of another batch, one that <see cref="ReadBatchReader.IsWellFormed"/>
     /// accepted.</summary>
     /// <exception cref="ArgumentException">The batch's header is invalid; nothing was added.</exception>
-    public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchHeader.AppendItems(_buffer, otherBatch);
+    public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchPrefix.AppendItems(_buffer, otherBatch);
 
     /// <summary>The batch, as an array of its own.</summary>
     public byte[] ToArray()
     {
-        BatchHeader.SetCount(_buffer, Count);
+        BatchPrefix.SetCount(_buffer, Count);
         return _buffer.ToArray();
     }
 

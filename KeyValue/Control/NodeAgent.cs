@@ -12,7 +12,7 @@ internal sealed class NodeAgent
     // After this many report intervals without an answer, the agent tries the next node.
     private const int PatienceIntervals = 2;
 
-    private readonly IMetaNode _node;
+    private readonly IControlNode _node;
     private readonly ControllerOptions _options;
     private readonly ILogger _logger;
     private readonly ulong _boot;
@@ -30,7 +30,7 @@ internal sealed class NodeAgent
     private bool _hasNews = true;
 
     /// <param name="boot">Changes with every start of the node.</param>
-    public NodeAgent(IMetaNode node, ControllerOptions options, ILogger logger, ulong boot)
+    public NodeAgent(IControlNode node, ControllerOptions options, ILogger logger, ulong boot)
     {
         _node = node;
         _options = options;
@@ -157,7 +157,7 @@ internal sealed class NodeAgent
         foreach (Order order in orders)
         {
             string result = await _node.ObeyAsync(order);
-            MetaLog.Obeyed(_logger, _node.Name, order.ToString(), result);
+            ControlLog.Obeyed(_logger, _node.Name, order.ToString(), result);
         }
         NoteChange();
     }

@@ -12,7 +12,7 @@ public static class BackupRows
     /// <summary>The rows and deletions that turn one state into another.</summary>
     public static IAsyncEnumerable<BackupRow> Changes(
         IAsyncEnumerable<BackupRow> before, IAsyncEnumerable<BackupRow> after) =>
-        JoinAsync(before, after, static (old, row) =>
+        PairByKeyAsync(before, after, static (old, row) =>
             row is null ? new BackupRow(old!.Value.Family, old.Value.Key, default, 0, 0)
             : old is not null && AreSame(old.Value, row.Value) ? null
             : row);
@@ -20,7 +20,7 @@ public static class BackupRows
     /// <summary>The state that <see cref="Changes"/> lead to.</summary>
     public static IAsyncEnumerable<BackupRow> Apply(
         IAsyncEnumerable<BackupRow> before, IAsyncEnumerable<BackupRow> changes) =>
-        JoinAsync(before, changes, static (old, change) => change is { IsDeletion: true } ? null : change ?? old);
+        PairByKeyAsync(before, changes, static (old, change) => change is { IsDeletion: true } ? null : change ?? old);
 
     /// <summary>The same rows with less time left. None is dropped: only the store decides that a row has expired.
     /// </summary>
@@ -38,7 +38,7 @@ public static class BackupRows
         && Math.Abs(one.TimeToLiveMilliseconds - other.TimeToLiveMilliseconds) <= ToleranceMilliseconds;
 
     /// <param name="choose">Gets the rows of both sides with one key and family; null for a side without one.</param>
-    private static async IAsyncEnumerable<BackupRow> JoinAsync(IAsyncEnumerable<BackupRow> first,
+    private static async IAsyncEnumerable<BackupRow> PairByKeyAsync(IAsyncEnumerable<BackupRow> first,
         IAsyncEnumerable<BackupRow> second, Func<BackupRow?, BackupRow?, BackupRow?> choose)
     {
         await using IAsyncEnumerator<BackupRow> left = first.GetAsyncEnumerator(), right = second.GetAsyncEnumerator();

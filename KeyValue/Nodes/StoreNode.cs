@@ -24,7 +24,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     private readonly ClusterRecord _cluster;
     private readonly OwnReplicas _replicas;
     private volatile KnownRanges? _ranges;
-    private volatile NodeMeta? _meta;
+    private volatile NodeControl? _control;
     private StoreMetrics? _metrics;
 
     private readonly SharedRandom _random;
@@ -205,7 +205,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         if (!hasFailed) sender.Tick(now);
         Liveness.Tick(now);
         bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit;
-        _meta?.Tick(now);
+        _control?.Tick(now);
         if (!hasFailed) Space.Tick(now);
         foreach (Replica replica in _replicas.TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
@@ -327,29 +327,29 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>
     /// This node's controller and agent; null if the controller is off or the cluster has not formed.
     /// </summary>
-    internal NodeMeta? Meta => _meta;
+    internal NodeControl? Meta => _control;
 
     /// <summary>
     /// The meta group as this node knows it; null if the controller is off or the cluster has not formed.
     /// </summary>
-    public GroupDescriptor? KnownMetaGroup => _meta?.Agent.Meta;
+    public GroupDescriptor? KnownMetaGroup => _control?.Agent.Meta;
 
     /// <summary>A group's limits. The meta group has its own.</summary>
     internal StoreLimits LimitsOf(GroupId group) => group == GroupId.Meta ? MetaGroup.Limits : Formation.Limits;
 
     /// <summary>Serves an administrator, if this replica's node controls the cluster; else tells whom to ask.</summary>
-    internal Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request) => _meta is { } meta
+    internal Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request) => _control is { } meta
         ? meta.AdministerAsync(asked, request)
         : Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
 
     /// <summary>Called when a replica here gains or loses leadership, or its members or range change.</summary>
-    internal void NoteGroupChanged() => _meta?.NoteGroupChanged();
+    internal void NoteGroupChanged() => _control?.NoteGroupChanged();
 
     internal ulong NextRandom() => _random.Next();
 
     /// <summary>See <see cref="ReturningNodes"/>. Without a controller nobody replaces a node.</summary>
     private bool? WasReplaced(FormationNode returning) =>
-        _options.Controller is null ? false : _meta?.Returning.WasReplaced(returning, Now);
+        _options.Controller is null ? false : _control?.Returning.WasReplaced(returning, Now);
 
     private async Task WatchFormationAsync(bool isNewFolder)
     {
@@ -363,7 +363,7 @@ public sealed partial class StoreNode : IAsyncDisposable
             _replicas.FindOwnReplicas(record);
             _cluster.Begin(record);
             if (_options.Controller is { } controller)
-                _meta = new NodeMeta(this, _options, controller, NextRandom());
+                _control = new NodeControl(this, _options, controller, NextRandom());
         }
     }
 

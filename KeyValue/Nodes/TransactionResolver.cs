@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Ends transactions over several groups in place of a client that died or is too slow. It tries each step once; what
 /// is left stays overdue and comes here again. Any thread may call it.
 /// </summary>
-internal sealed class TransactionResolver(StoreNode host, IMetaNode node, TimeProvider time)
+internal sealed class TransactionResolver(StoreNode host, IControlNode node, TimeProvider time)
 {
     /// <summary>Fits into a control frame even with the longest keys.</summary>
     private const int StepsPerCall = 100;

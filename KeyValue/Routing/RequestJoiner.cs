@@ -4,9 +4,10 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a <see cref="RequestJoiner"/> behaves.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestJoinerOptions
 {
-    /// <summary>Bytes of batches joined into one; a larger batch travels alone. Default 256 KiB.</summary>
+    /// <summary>Bytes of batches combined into one; a larger batch travels alone. Default 256 KiB.</summary>
     public int MaxJoinedBytes { get; init; } = 256 << 10;
 
     /// <summary>Bytes that may wait per group and kind; what comes beyond is answered Busy. Default 8 MiB.</summary>
@@ -17,19 +18,19 @@ public sealed record RequestJoinerOptions
 }
 
 /// <summary>
-/// Joins the batches of many callers: one is on its way per group and kind, and what comes meanwhile is joined into the
-/// next, so batches grow with the load by themselves. Any thread may call it.
+/// Combines the batches of many callers. One batch per group and kind is in flight, and the batches that arrive
+/// meanwhile become the next one, so batches grow with the load. Any thread may call it.
 /// </summary>
-/// <remarks>A replica makes one log entry of each batch. Without a joiner, many clients with one call each would cost
+/// <remarks>A replica makes one log entry of each batch, so many clients with one call each would otherwise cost
 /// one entry per call. The batches of a single client never wait here, because it sends one at a time.</remarks>
-/// <param name="target">Where joined batches go.</param>
-/// <param name="scheduler">Where the joiner's own work runs.</param>
+/// <param name="target">Receives the combined batches.</param>
+/// <param name="scheduler">Runs the work of combining and sending.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions options, TaskScheduler scheduler)
     : IStoreConnection
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<(GroupId Group, RequestKind Kind), JoinerLane> _lanes = [];
+    private readonly Dictionary<(GroupId Group, RequestKind Kind), CombiningLane> _lanes = [];
     private volatile StoreLimits? _limits;
 
     public bool IsRemote => target.IsRemote;
@@ -41,7 +42,7 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
         if (request.Kind is RequestKind.Administer or RequestKind.Watch or RequestKind.Maintain or RequestKind.Restore)
             return target.ExecuteAsync(group, request);
         if (_limits is not { } limits) return ExecuteFirstAsync(group, request);
-        // One caller's broken batch must not spoil those it would be joined with.
+        // One caller's broken batch must not spoil those it would be combined with.
         return TryCount(request, limits, out int count)
             ? LaneOf(group, request.Kind).ExecuteAsync(request.Batch, count)
             : Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed));
@@ -66,12 +67,12 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
         return await ExecuteAsync(group, request);
     }
 
-    private JoinerLane LaneOf(GroupId group, RequestKind kind)
+    private CombiningLane LaneOf(GroupId group, RequestKind kind)
     {
         lock (_lock)
         {
-            if (!_lanes.TryGetValue((group, kind), out JoinerLane? lane))
-                _lanes[(group, kind)] = lane = new JoinerLane(target, group, kind, options, scheduler);
+            if (!_lanes.TryGetValue((group, kind), out CombiningLane? lane))
+                _lanes[(group, kind)] = lane = new CombiningLane(target, group, kind, options, scheduler);
             return lane;
         }
     }

@@ -67,10 +67,10 @@ public sealed partial class GroupState
         OrderedMap family = _families[(int)operation.Family];
         if (!family.TryGet(operation.Key, out byte[]? present)) present = [];
         if (present.Length + (long)operation.Value.Length > Limits.MaxValueBytes) return AnswerStatus.ValueTooLarge;
-        byte[] joined = new byte[present.Length + operation.Value.Length];
-        present.CopyTo(joined, 0);
-        operation.Value.CopyTo(joined.AsSpan(present.Length));
-        Put(operation.Family, operation.Key, joined, new RowMark(TakeVersion()));
+        byte[] appended = new byte[present.Length + operation.Value.Length];
+        present.CopyTo(appended, 0);
+        operation.Value.CopyTo(appended.AsSpan(present.Length));
+        Put(operation.Family, operation.Key, appended, new RowMark(TakeVersion()));
         return AnswerStatus.Ok;
     }
 

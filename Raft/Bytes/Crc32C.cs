@@ -8,7 +8,7 @@ namespace Orleans.Raft.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
-    // Three lanes hide the instruction's latency; their results are joined by shifting over a lane's worth of zeros.
+    // Three lanes hide the instruction's latency. Their results are combined by shifting over a lane's worth of zeros.
     private const int LaneBytes = 1_024;
     private const uint Polynomial = 0x82F63B78;
     private static readonly uint[] ShiftByLane = MakeShiftTable(LaneBytes);

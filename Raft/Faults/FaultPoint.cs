@@ -95,7 +95,7 @@ internal enum FaultPoint
 
     /// <summary>A read waits for the round that is already under way. Breaks: only rounds started after the request
     /// count.</summary>
-    ReadJoinsEarlierRound,
+    ReadUsesEarlierRound,
 
     /// <summary>
     /// A restarted follower accepts the answer to a read request that it sent before the restart. Breaks: such answers

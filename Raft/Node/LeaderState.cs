@@ -95,8 +95,8 @@ internal sealed class LeaderState
 
     public void StartReadRound(TimeSpan now)
     {
-        bool joinsEarlier = _options.Faults.Has(FaultPoint.ReadJoinsEarlierRound) && Rounds.HasUnconfirmed;
-        if (!joinsEarlier) StartRound(now);
+        bool usesEarlier = _options.Faults.Has(FaultPoint.ReadUsesEarlierRound) && Rounds.HasUnconfirmed;
+        if (!usesEarlier) StartRound(now);
         Reads.WaitFor(Rounds.Latest, _node.CommitIndex);
     }
 

@@ -342,10 +342,10 @@ internal sealed class AnswerBatchTarget : FuzzTarget
                 throw new FindingException("a page without rows claims that more follow");
         var whole = new AnswerBatchReader(input);
         int half = answers.Length / 2;
-        var joined = new AnswerBatchWriter();
-        joined.AddAll(whole.TakeSlice(half));
-        joined.AddAll(whole.TakeSlice(answers.Length - half));
-        RequireSame(input, joined.ToArray());
+        var combined = new AnswerBatchWriter();
+        combined.AddAll(whole.TakeSlice(half));
+        combined.AddAll(whole.TakeSlice(answers.Length - half));
+        RequireSame(input, combined.ToArray());
         RequireSame(input, Written(input));
     }
 

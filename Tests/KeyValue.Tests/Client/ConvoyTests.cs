@@ -128,7 +128,7 @@ public sealed class ConvoyTests
     }
 
     [Fact]
-    public void A_lane_that_leaves_while_others_wait_joins_the_next_convoy()
+    public void A_lane_that_leaves_while_others_wait_belongs_to_the_next_convoy()
     {
         Depart("a", "b");
         _time.Advance(Milliseconds(5));

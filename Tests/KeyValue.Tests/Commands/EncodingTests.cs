@@ -32,24 +32,24 @@ public sealed class EncodingTests
     }
 
     [Fact]
-    public void Joined_batches_hold_the_commands_of_all_in_order_and_the_writer_starts_anew()
+    public void Combined_batches_hold_the_commands_of_all_in_order_and_the_writer_starts_anew()
     {
         var one = new CommandBatchWriter();
         one.Add(new SessionId(1), 1, 1, Operation.Delete(ColumnFamily.Default, "a"u8));
-        var joined = new CommandBatchWriter();
-        joined.AddAll(one.ToArray());
+        var combined = new CommandBatchWriter();
+        combined.AddAll(one.ToArray());
         one.Reset();
         one.Add(new SessionId(2), 5, 5, Operation.Delete(ColumnFamily.Default, "b"u8));
         one.Add(new SessionId(2), 6, 5, Operation.Delete(ColumnFamily.Default, "c"u8));
-        joined.AddAll(one.ToArray());
-        Assert.True(CommandBatchReader.IsWellFormed(joined.ToArray(), Limits, out int count, out _));
+        combined.AddAll(one.ToArray());
+        Assert.True(CommandBatchReader.IsWellFormed(combined.ToArray(), Limits, out int count, out _));
         Assert.Equal(3, count);
         var sequences = new List<ulong>();
-        var reader = new CommandBatchReader(joined.ToArray());
+        var reader = new CommandBatchReader(combined.ToArray());
         while (reader.MoveNext()) sequences.Add(reader.Sequence);
         Assert.Equal([1UL, 5UL, 6UL], sequences);
-        Assert.Throws<ArgumentException>(() => joined.AddAll([7]));
-        Assert.Equal(3, joined.Count);
+        Assert.Throws<ArgumentException>(() => combined.AddAll([7]));
+        Assert.Equal(3, combined.Count);
     }
 
     [Fact]
@@ -178,12 +178,12 @@ public sealed class EncodingTests
     {
         var writer = new ReadBatchWriter();
         writer.AddScan(ColumnFamily.Lock, "a"u8, "b"u8, 10, reverse: true, 500);
-        var joined = new ReadBatchWriter();
-        joined.AddGet(ColumnFamily.Write, "k"u8);
-        joined.AddAll(writer.ToArray());
-        Assert.True(ReadBatchReader.IsWellFormed(joined.ToArray(), Limits, out int count, out _));
-        Assert.Equal((2, 2), (count, joined.Count));
-        var reader = new ReadBatchReader(joined.ToArray());
+        var combined = new ReadBatchWriter();
+        combined.AddGet(ColumnFamily.Write, "k"u8);
+        combined.AddAll(writer.ToArray());
+        Assert.True(ReadBatchReader.IsWellFormed(combined.ToArray(), Limits, out int count, out _));
+        Assert.Equal((2, 2), (count, combined.Count));
+        var reader = new ReadBatchReader(combined.ToArray());
         Assert.True(reader.MoveNext() && !reader.IsScan && reader.Family == ColumnFamily.Write);
         Assert.Equal("k"u8, reader.Key);
         Assert.True(reader.MoveNext() && reader.IsScan && reader.IsReverse && reader.Family == ColumnFamily.Lock);
@@ -191,13 +191,13 @@ public sealed class EncodingTests
         Assert.Equal("a"u8, reader.Start);
         Assert.Equal("b"u8, reader.End);
         Assert.False(reader.MoveNext() || reader.IsMalformed);
-        joined.AddGet(0, new byte[17]);
-        Assert.False(ReadBatchReader.IsWellFormed(joined.ToArray(), Limits, out _, out string? problem));
+        combined.AddGet(0, new byte[17]);
+        Assert.False(ReadBatchReader.IsWellFormed(combined.ToArray(), Limits, out _, out string? problem));
         Assert.Contains("larger than 16", problem, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_answers_of_a_joined_batch_can_be_split_again()
+    public void The_answers_of_a_combined_batch_can_be_split_again()
     {
         var writer = new AnswerBatchWriter();
         writer.Add(AnswerStatus.Ok);

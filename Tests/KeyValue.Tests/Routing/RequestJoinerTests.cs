@@ -3,7 +3,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>Many callers' batches joined into one, on a scheduler that runs only when told to.</summary>
+/// <summary>Many callers' batches combined into one, on a scheduler that runs only when told to.</summary>
 public sealed class RequestJoinerTests
 {
     private static readonly GroupId Group = new(1);
@@ -12,13 +12,13 @@ public sealed class RequestJoinerTests
     private readonly FakeConnection _target = new();
 
     [Fact]
-    public void One_batch_is_on_its_way_and_what_comes_meanwhile_is_joined()
+    public void One_batch_is_on_its_way_and_what_comes_meanwhile_is_combined()
     {
-        RequestJoiner joiner = NewJoiner();
-        Task<GroupReply> first = Start(joiner, Reads("a"));
+        RequestJoiner combiner = NewCombiner();
+        Task<GroupReply> first = Start(combiner, Reads("a"));
         _scheduler.RunUntilIdle();
         Task<GroupReply>[] later =
-            [Start(joiner, Reads("b", "c")), Start(joiner, Reads("d")), Start(joiner, Reads("e", "f", "g"))];
+            [Start(combiner, Reads("b", "c")), Start(combiner, Reads("d")), Start(combiner, Reads("e", "f", "g"))];
         _scheduler.RunUntilIdle();
         Assert.Equal([1], _target.Counts);
 
@@ -35,24 +35,24 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Kinds_and_groups_do_not_wait_for_each_other()
     {
-        RequestJoiner joiner = NewJoiner();
-        _ = Start(joiner, Reads("a"));
-        _ = Start(joiner, Reads("a"), RequestKind.StaleRead);
-        _ = Start(joiner, Reads("a"), group: new GroupId(2));
-        _ = Start(joiner, Write("a"), RequestKind.Write);
+        RequestJoiner combiner = NewCombiner();
+        _ = Start(combiner, Reads("a"));
+        _ = Start(combiner, Reads("a"), RequestKind.StaleRead);
+        _ = Start(combiner, Reads("a"), group: new GroupId(2));
+        _ = Start(combiner, Write("a"), RequestKind.Write);
         _scheduler.RunUntilIdle();
         Assert.Equal(4, _target.Counts.Count);
     }
 
     [Fact]
-    public void A_joined_batch_keeps_within_its_bound_and_a_large_one_travels_alone()
+    public void A_combined_batch_keeps_within_its_bound_and_a_large_one_travels_alone()
     {
         byte[] small = Reads("k"), large = Reads(new string('x', 1000));
-        RequestJoiner joiner = NewJoiner(new RequestJoinerOptions { MaxJoinedBytes = small.Length * 3 });
-        _ = Start(joiner, small);
+        RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxJoinedBytes = small.Length * 3 });
+        _ = Start(combiner, small);
         _scheduler.RunUntilIdle();
-        _ = Start(joiner, large);
-        for (int i = 0; i < 7; i++) _ = Start(joiner, small);
+        _ = Start(combiner, large);
+        for (int i = 0; i < 7; i++) _ = Start(combiner, small);
         for (int i = 0; i < 5; i++) Complete();
         Assert.Equal([1, 1, 3, 3, 1], _target.Counts);
     }
@@ -60,11 +60,11 @@ public sealed class RequestJoinerTests
     [Fact]
     public void What_waits_is_bounded_and_the_rest_is_refused_at_once()
     {
-        RequestJoiner joiner = NewJoiner(new RequestJoinerOptions { MaxWaitingBatches = 2 });
-        _ = Start(joiner, Reads("a"));
+        RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxWaitingBatches = 2 });
+        _ = Start(combiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] waiting = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
-        Task<GroupReply> refused = Start(joiner, Reads("d"));
+        Task<GroupReply>[] waiting = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
+        Task<GroupReply> refused = Start(combiner, Reads("d"));
         _scheduler.RunUntilIdle();
         Assert.Equal(GroupReplyStatus.Busy, ReplyOf(refused).Status);
         Complete();
@@ -76,12 +76,12 @@ public sealed class RequestJoinerTests
     [Fact]
     public void A_malformed_batch_is_refused_alone()
     {
-        RequestJoiner joiner = NewJoiner();
-        _ = Start(joiner, Reads("a"));
+        RequestJoiner combiner = NewCombiner();
+        _ = Start(combiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply> good = Start(joiner, Reads("b"));
-        Task<GroupReply> bad = Start(joiner, [1, 2, 3]);
-        Task<GroupReply> unknownKind = Start(joiner, Reads("b"), (RequestKind)99);
+        Task<GroupReply> good = Start(combiner, Reads("b"));
+        Task<GroupReply> bad = Start(combiner, [1, 2, 3]);
+        Task<GroupReply> unknownKind = Start(combiner, Reads("b"), (RequestKind)99);
         _scheduler.RunUntilIdle();
         Assert.Equal(GroupReplyStatus.Malformed, ReplyOf(bad).Status);
         Assert.Equal(GroupReplyStatus.Malformed, ReplyOf(unknownKind).Status);
@@ -93,17 +93,17 @@ public sealed class RequestJoinerTests
     [Fact]
     public void A_group_that_is_busy_with_all_is_asked_for_each()
     {
-        RequestJoiner joiner = NewJoiner();
-        _ = Start(joiner, Reads("a"));
+        RequestJoiner combiner = NewCombiner();
+        _ = Start(combiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] joined = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
+        Task<GroupReply>[] combined = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
         Complete();
         Complete(GroupReply.Of(GroupReplyStatus.Busy));
         Complete(GroupReply.Of(GroupReplyStatus.Busy));
         Complete();
         Assert.Equal([1, 2, 1, 1], _target.Counts);
-        Assert.Equal(GroupReplyStatus.Busy, ReplyOf(joined[0]).Status);
-        Assert.Equal(["c"], Values(joined[1]));
+        Assert.Equal(GroupReplyStatus.Busy, ReplyOf(combined[0]).Status);
+        Assert.Equal(["c"], Values(combined[1]));
     }
 
     [Theory]
@@ -111,16 +111,16 @@ public sealed class RequestJoinerTests
     [InlineData(GroupReplyStatus.Unknown)]
     [InlineData(GroupReplyStatus.Unavailable)]
     [InlineData(GroupReplyStatus.Busy, "the disk hangs")]
-    public void A_refusal_goes_to_all_that_were_joined(GroupReplyStatus status, string? reason = null)
+    public void A_refusal_goes_to_all_that_were_combined(GroupReplyStatus status, string? reason = null)
     {
-        RequestJoiner joiner = NewJoiner();
-        _ = Start(joiner, Write("a"), RequestKind.Write);
+        RequestJoiner combiner = NewCombiner();
+        _ = Start(combiner, Write("a"), RequestKind.Write);
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] joined =
-            [Start(joiner, Write("b"), RequestKind.Write), Start(joiner, Write("c"), RequestKind.Write)];
+        Task<GroupReply>[] combined =
+            [Start(combiner, Write("b"), RequestKind.Write), Start(combiner, Write("c"), RequestKind.Write)];
         Complete();
         Complete(GroupReply.Of(status, new NodeName("node-2"), reason));
-        Assert.All(joined, reply =>
+        Assert.All(combined, reply =>
             Assert.Equal(GroupReply.Of(status, new NodeName("node-2"), reason), ReplyOf(reply)));
         Assert.Equal([1, 2], _target.Counts);
     }
@@ -128,21 +128,21 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Answers_that_do_not_fit_leave_the_outcome_unknown()
     {
-        RequestJoiner joiner = NewJoiner();
-        _ = Start(joiner, Reads("a"));
+        RequestJoiner combiner = NewCombiner();
+        _ = Start(combiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] joined = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
+        Task<GroupReply>[] combined = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
         Complete();
         Complete(new GroupReply(GroupReplyStatus.Answered, FakeConnection.Answer(Reads("b"))));
-        Assert.All(joined, reply => Assert.Equal(GroupReplyStatus.Unknown, ReplyOf(reply).Status));
+        Assert.All(combined, reply => Assert.Equal(GroupReplyStatus.Unknown, ReplyOf(reply).Status));
     }
 
-    private RequestJoiner NewJoiner(RequestJoinerOptions? options = null) =>
+    private RequestJoiner NewCombiner(RequestJoinerOptions? options = null) =>
         new(_target, options ?? new RequestJoinerOptions(), _scheduler);
 
-    private Task<GroupReply> Start(RequestJoiner joiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
+    private Task<GroupReply> Start(RequestJoiner combiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
         GroupId? group = null) =>
-        _scheduler.Start(() => joiner.ExecuteAsync(group ?? Group, new GroupRequest(kind, batch)));
+        _scheduler.Start(() => combiner.ExecuteAsync(group ?? Group, new GroupRequest(kind, batch)));
 
     private static GroupReply ReplyOf(Task<GroupReply> call)
     {

@@ -15,7 +15,7 @@ public sealed class MergeTests
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(4, false)]
-    public void Two_neighbours_joined_hold_what_both_held_and_go_on_as_one(int seed, bool takesUpper)
+    public void Two_merged_neighbours_hold_what_both_held_and_go_on_as_one(int seed, bool takesUpper)
     {
         var random = new Random(seed);
         var model = new StateModel();

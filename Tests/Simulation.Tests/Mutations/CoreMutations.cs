@@ -182,7 +182,7 @@ public sealed class CoreMutations
 
     [Fact]
     public void A_read_confirmed_by_a_round_from_before_it_is_found() => Mutation.IsFound(
-        FaultPoint.ReadJoinsEarlierRound, "was committed when the read began", faults =>
+        FaultPoint.ReadUsesEarlierRound, "was committed when the read began", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);
         cluster.Run(1);

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Merging two neighbours.</content>
-internal sealed partial class MetaAdministration
+internal sealed partial class AdministrationServer
 {
     /// <summary>Merges two groups. The request names both, so that a retry can never merge a third.</summary>
     private AdministrationAnswer Merge(MergeGroupsRequest request)

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The waiting batches of one group and kind.</summary>
-internal sealed class JoinerLane(
+internal sealed class CombiningLane(
     IStoreConnection target, GroupId group, RequestKind kind, RequestJoinerOptions options, TaskScheduler scheduler)
 {
     private readonly Lock _lock = new();
@@ -30,7 +30,7 @@ internal sealed class JoinerLane(
             if (_pumping) return part.Task;
             _pumping = true;
         }
-        _ = Task.Factory.StartNew(static lane => ((JoinerLane)lane!).PumpAsync(), this, CancellationToken.None,
+        _ = Task.Factory.StartNew(static lane => ((CombiningLane)lane!).PumpAsync(), this, CancellationToken.None,
             TaskCreationOptions.DenyChildAttach, scheduler);
         return part.Task;
     }
@@ -39,7 +39,7 @@ internal sealed class JoinerLane(
     {
         while (TakeBatch())
         {
-            GroupReply reply = await target.ExecuteAsync(group, new GroupRequest(kind, Join()));
+            GroupReply reply = await target.ExecuteAsync(group, new GroupRequest(kind, Combine()));
             // Nothing was proposed, perhaps because of one caller alone; the others should not wait for that one.
             if (reply is { Status: GroupReplyStatus.Busy, Reason: null } && _batch.Count > 1)
             {
@@ -72,7 +72,7 @@ internal sealed class JoinerLane(
         }
     }
 
-    private ReadOnlyMemory<byte> Join()
+    private ReadOnlyMemory<byte> Combine()
     {
         if (_batch.Count == 1) return _batch[0].Batch;
         if (kind == RequestKind.Write)

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="splits">Splits to be ordered in the next round.</param>
 /// <param name="transfers">Transfers to be ordered in the next round.</param>
-internal sealed partial class MetaAdministration(MetaRegistry registry, PlacementOptions options, TimeSpan now,
+internal sealed partial class AdministrationServer(MetaRegistry registry, PlacementOptions options, TimeSpan now,
     Dictionary<GroupId, byte[]?> splits, Dictionary<GroupId, NodeName> transfers, IReadOnlyList<string> recent)
 {
     private readonly ClusterModel _model = registry.Model(now);

@@ -3,11 +3,11 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue.Tests.Meta;
 
 /// <summary>A node that the test controls completely. Work runs inline until it first waits.</summary>
-internal sealed class FakeMetaNode : IMetaNode
+internal sealed class FakeControlNode : IControlNode
 {
     private TaskCompletionSource<bool>? _held;
 
-    public FakeMetaNode(int nodes)
+    public FakeControlNode(int nodes)
     {
         NodeName[] names = [.. Enumerable.Range(1, nodes).Select(i => new NodeName($"node-{i}"))];
         FormationPlan plan = FormationPlan.Create([.. names.Take(3)], [], new StoreLimits());
@@ -94,7 +94,7 @@ internal sealed class FakeMetaNode : IMetaNode
 
     public void NoteDismissed(NodeName from) => IsDismissed = true;
 
-    FaultPoints IMetaNode.Faults => default;
+    FaultPoints IControlNode.Faults => default;
 
     public IReadOnlyList<MergeTrouble> MergeTroubles() => [];
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a batch of commands, reads or answers begins: a version byte and the number of items.</summary>
-internal static class BatchHeader
+internal static class BatchPrefix
 {
     public const byte Version = 1;
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Taking over what a recovery has changed.</content>
-internal sealed partial class MetaController
+internal sealed partial class ClusterController
 {
     private IReadOnlyList<WriteOperation>? _repairs;
 

@@ -397,7 +397,7 @@ public sealed class MergeControlTests
         return registry.MergedInto(left) is not null ? left : right;
     }
 
-    private static MetaController Controller(StoreCluster cluster) =>
+    private static ClusterController Controller(StoreCluster cluster) =>
         cluster.Nodes.Values.Single(n => n.Meta is { Controller.IsActive: true }).Meta!.Controller;
 
     private static StoreCluster Start(int nodes, int groups, ulong seed = 1, ControllerOptions? options = null)

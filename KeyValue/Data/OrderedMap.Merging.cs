@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Joining two maps into one.</content>
+/// <content>Merging two maps into one.</content>
 public sealed partial class OrderedMap
 {
     /// <summary>
@@ -26,15 +26,15 @@ public sealed partial class OrderedMap
         (OrderedMap left, OrderedMap right) = isAbove ? (this, other) : (other, this);
         byte[] separator = right.KeyAt(0);
         Invariant.Require(left.KeyAt(left.Count - 1).AsSpan().SequenceCompareTo(separator) < 0,
-            "the keys of maps that are joined overlap");
+            "the keys of maps that are merged overlap");
         _nodes += other._nodes;
-        Joined joined = Join(left._root, HeightOf(left._root), right._root, HeightOf(right._root), separator);
-        if (joined.Second is null)
+        Merged merged = MergeTrees(left._root, HeightOf(left._root), right._root, HeightOf(right._root), separator);
+        if (merged.Second is null)
         {
-            _root = joined.First;
+            _root = merged.First;
             return;
         }
-        _root = MapBranch.Of(_stamp, [joined.First, joined.Second], [joined.Separator]);
+        _root = MapBranch.Of(_stamp, [merged.First, merged.Second], [merged.Separator]);
         _nodes++;
     }
 
@@ -45,10 +45,10 @@ public sealed partial class OrderedMap
         return height;
     }
 
-    /// <summary>The join of two trees: as high as the higher one, in one node or two.</summary>
-    private Joined Join(MapNode left, int leftHeight, MapNode right, int rightHeight, byte[] separator)
+    /// <summary>Merges two trees into one or two nodes, which are as high as the higher tree.</summary>
+    private Merged MergeTrees(MapNode left, int leftHeight, MapNode right, int rightHeight, byte[] separator)
     {
-        if (leftHeight == 0 && rightHeight == 0) return JoinLeaves((MapLeaf)left, (MapLeaf)right, separator);
+        if (leftHeight == 0 && rightHeight == 0) return MergeLeaves((MapLeaf)left, (MapLeaf)right, separator);
         var children = new List<MapNode>();
         var keys = new List<byte[]>();
         int branches = 0;
@@ -67,7 +67,7 @@ public sealed partial class OrderedMap
             branches++;
         }
         int height = Math.Max(leftHeight, rightHeight) - 1;
-        Joined seam = Join(last, Math.Min(leftHeight, height), first, Math.Min(rightHeight, height), separator);
+        Merged seam = MergeTrees(last, Math.Min(leftHeight, height), first, Math.Min(rightHeight, height), separator);
         children.Add(seam.First);
         if (seam.Second is not null)
         {
@@ -83,29 +83,29 @@ public sealed partial class OrderedMap
         return Pack(CollectionsMarshal.AsSpan(children), CollectionsMarshal.AsSpan(keys), branches);
     }
 
-    private Joined JoinLeaves(MapLeaf left, MapLeaf right, byte[] separator)
+    private Merged MergeLeaves(MapLeaf left, MapLeaf right, byte[] separator)
     {
-        if (left.Count + right.Count > MapNode.MergedMost) return new Joined(left, separator, right);
+        if (left.Count + right.Count > MapNode.MergedMost) return new Merged(left, separator, right);
         MapLeaf one = left.CopyFor(_stamp);
         one.Merge(right);
         _nodes--;
-        return new Joined(one, separator, null);
+        return new Merged(one, separator, null);
     }
 
     /// <summary>
     /// Packs the children of one or two branches into a single branch if they fit well, so that repeated cutting and
-    /// joining leaves no nearly empty nodes.
+    /// merging leaves no nearly empty nodes.
     /// </summary>
-    private Joined Pack(ReadOnlySpan<MapNode> children, ReadOnlySpan<byte[]> keys, int branches)
+    private Merged Pack(ReadOnlySpan<MapNode> children, ReadOnlySpan<byte[]> keys, int branches)
     {
         bool fits = keys.Length <= (branches == 1 ? MapNode.Capacity : MapNode.MergedMost);
         _nodes += (fits ? 1 : 2) - branches;
-        if (fits) return new Joined(MapBranch.Of(_stamp, children, keys), [], null);
+        if (fits) return new Merged(MapBranch.Of(_stamp, children, keys), [], null);
         int half = children.Length / 2;
-        return new Joined(MapBranch.Of(_stamp, children[..half], keys[..(half - 1)]), keys[half - 1],
+        return new Merged(MapBranch.Of(_stamp, children[..half], keys[..(half - 1)]), keys[half - 1],
             MapBranch.Of(_stamp, children[half..], keys[half..]));
     }
 
     /// <param name="Separator">Above all keys of the first node, and at most the first key of the second.</param>
-    private readonly record struct Joined(MapNode First, byte[] Separator, MapNode? Second);
+    private readonly record struct Merged(MapNode First, byte[] Separator, MapNode? Second);
 }

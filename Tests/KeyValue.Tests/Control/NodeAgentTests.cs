@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue.Tests.Meta;
 /// <summary>How a node finds the controller, wherever that has gone.</summary>
 public sealed class NodeAgentTests
 {
-    private readonly FakeMetaNode _node = new(nodes: 6) { Name = new("node-6") };
+    private readonly FakeControlNode _node = new(nodes: 6) { Name = new("node-6") };
     private readonly GroupDescriptor _moved = new(GroupId.Meta, [], [], 1, 7,
         [new(new ReplicaId(4), new("node-4")), new(new ReplicaId(5), new("node-5"))]);
 

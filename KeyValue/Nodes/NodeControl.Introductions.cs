@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <content>Reaching a controller on a node that joined while this one was away. An introduced node is no member here:
 /// it only gets reports and may answer them.</content>
-internal sealed partial class NodeMeta
+internal sealed partial class NodeControl
 {
     private volatile IReadOnlyList<FormationNode> _introduced = [];
 

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue.Tests.Meta;
 /// The real controller over two model groups, which keep only their merge state. Messages may be lost, duplicated and
 /// reordered, row writes may fail, and controllers change.
 /// </summary>
-internal sealed class MergeWorld : IMetaNode
+internal sealed class MergeWorld : IControlNode
 {
     private const int Chunks = 3;
 
@@ -16,7 +16,7 @@ internal sealed class MergeWorld : IMetaNode
     private readonly SortedDictionary<string, byte[]> _rows = new(StringComparer.Ordinal);
     private readonly List<Action> _flying = [];
     private readonly Dictionary<NodeName, ulong> _numbers = [];
-    private MetaController _controller = null!;
+    private ClusterController _controller = null!;
     private ulong _term;
 
     public MergeWorld(int seed, FaultPoints faults = default, double loss = 0.3)
@@ -41,7 +41,7 @@ internal sealed class MergeWorld : IMetaNode
     public WorldMergeGroup Target { get; }
 
     /// <summary>The controller there is now.</summary>
-    public MetaController Controller => _controller;
+    public ClusterController Controller => _controller;
 
     public double Loss { get; set; }
 
@@ -62,9 +62,9 @@ internal sealed class MergeWorld : IMetaNode
 
     public List<string> Log { get; } = [];
 
-    NodeName IMetaNode.Name => new("node-3");
+    NodeName IControlNode.Name => new("node-3");
 
-    string IMetaNode.Zone => "";
+    string IControlNode.Zone => "";
 
     public FormationRecord Formation { get; }
 
@@ -72,13 +72,13 @@ internal sealed class MergeWorld : IMetaNode
 
     public TimeSpan Now { get; private set; }
 
-    Term? IMetaNode.MetaTerm => new Term(_term);
+    Term? IControlNode.MetaTerm => new Term(_term);
 
-    GroupDescriptor? IMetaNode.Meta => MetaGroup.FormedBy(Formation);
+    GroupDescriptor? IControlNode.Meta => MetaGroup.FormedBy(Formation);
 
-    GroupDescriptor IMetaNode.KnownMeta => MetaGroup.FormedBy(Formation);
+    GroupDescriptor IControlNode.KnownMeta => MetaGroup.FormedBy(Formation);
 
-    NodeName? IMetaNode.MetaLeader => new("node-3");
+    NodeName? IControlNode.MetaLeader => new("node-3");
 
     public MetaRegistry Registry => _controller.Registry!;
 
@@ -86,7 +86,7 @@ internal sealed class MergeWorld : IMetaNode
     public void ChangeController()
     {
         _term++;
-        _controller = new MetaController(
+        _controller = new ClusterController(
             this, new ControllerOptions { IsBalanceOn = false }, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
         BeginAgain();
     }
@@ -158,7 +158,7 @@ internal sealed class MergeWorld : IMetaNode
         if (_random.NextDouble() >= Loss) _controller.Receive(group.Leader, report);
     }
 
-    void IMetaNode.Send(NodeName to, ControlMessage message)
+    void IControlNode.Send(NodeName to, ControlMessage message)
     {
         if (message is not Orders orders) return;
         foreach (Order order in orders.ToDo)
@@ -188,12 +188,12 @@ internal sealed class MergeWorld : IMetaNode
         else _flying.Add(() => Target.TakeOver(merge, Source.Descriptor, Chunks));
     }
 
-    Task<IReadOnlyList<KeyValueEntry>?> IMetaNode.ReadRowsAsync() => Task.FromResult<IReadOnlyList<KeyValueEntry>?>(
+    Task<IReadOnlyList<KeyValueEntry>?> IControlNode.ReadRowsAsync() => Task.FromResult<IReadOnlyList<KeyValueEntry>?>(
         [.. _rows.Select(row => new KeyValueEntry(Bytes.Of(row.Key), row.Value))]);
 
-    Task<bool> IMetaNode.ConfirmMetaAsync() => Task.FromResult(true);
+    Task<bool> IControlNode.ConfirmMetaAsync() => Task.FromResult(true);
 
-    Task<bool> IMetaNode.WriteRowsAsync(IReadOnlyList<WriteOperation> rows)
+    Task<bool> IControlNode.WriteRowsAsync(IReadOnlyList<WriteOperation> rows)
     {
         int written = Cut?.Invoke(rows) ?? rows.Count;
         bool fails = written < rows.Count || _writes.NextDouble() < WriteFailures;
@@ -212,29 +212,29 @@ internal sealed class MergeWorld : IMetaNode
         return Task.FromResult(!fails);
     }
 
-    void IMetaNode.Start(Func<Task> work) => Assert.True(work().IsCompletedSuccessfully);
+    void IControlNode.Start(Func<Task> work) => Assert.True(work().IsCompletedSuccessfully);
 
-    IReadOnlyList<GroupReport> IMetaNode.LedGroups() => [];
+    IReadOnlyList<GroupReport> IControlNode.LedGroups() => [];
 
-    IReadOnlyList<ReplicaSighting> IMetaNode.LeaderlessReplicas() => [];
+    IReadOnlyList<ReplicaSighting> IControlNode.LeaderlessReplicas() => [];
 
-    IReadOnlyList<MergeTrouble> IMetaNode.MergeTroubles() => [];
+    IReadOnlyList<MergeTrouble> IControlNode.MergeTroubles() => [];
 
-    IReadOnlyList<FormationNode> IMetaNode.Joining() => [];
+    IReadOnlyList<FormationNode> IControlNode.Joining() => [];
 
-    Task<string> IMetaNode.ObeyAsync(Order order) => Task.FromResult("");
+    Task<string> IControlNode.ObeyAsync(Order order) => Task.FromResult("");
 
-    void IMetaNode.NoteDismissed(NodeName from)
+    void IControlNode.NoteDismissed(NodeName from)
     {
     }
 
-    int IMetaNode.KnownLevel => 0;
+    int IControlNode.KnownLevel => 0;
 
-    void IMetaNode.LearnLevel(int level)
+    void IControlNode.LearnLevel(int level)
     {
     }
 
-    void IMetaNode.Learn(Orders orders, bool isWhole)
+    void IControlNode.Learn(Orders orders, bool isWhole)
     {
     }
 }

@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Meta;
 
 /// <summary>What administrators are answered, and why they are refused.</summary>
-public sealed class MetaAdministrationTests
+public sealed class AdministrationServerTests
 {
     private static readonly PlacementOptions Options = new();
     private static readonly GroupId First = new(1);
@@ -360,7 +360,7 @@ public sealed class MetaAdministrationTests
     private static NodeName Node(int number) => new($"node-{number}");
 
     private AdministrationAnswer Serve(AdministrationRequest request) =>
-        new MetaAdministration(_registry, Options, _now, _splits, _transfers, ["decided before"]).Serve(request);
+        new AdministrationServer(_registry, Options, _now, _splits, _transfers, ["decided before"]).Serve(request);
 
     private void Require(AdministrationStatus status, string text, AdministrationRequest request)
     {

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Connects a node's replicas to its agent and its controller. The controller is active only while the node leads the
 /// meta group. Thread-safe.
 /// </summary>
-internal sealed partial class NodeMeta : IMetaNode, IMergeNode
+internal sealed partial class NodeControl : IControlNode, IMergeNode
 {
     private const int MaxFramesOnTheirWay = 4;
     private const int MaxStepFramesOnTheirWay = 64;
@@ -38,20 +38,20 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
     private bool _isInDoubt;
     private TimeSpan _recordAt;
 
-    public NodeMeta(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot)
+    public NodeControl(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot)
     {
         _host = host;
         _options = options;
         _sender = new BoundedSender(host.Network, MaxFramesOnTheirWay);
         _stepSender = new BoundedSender(host.Network, MaxStepFramesOnTheirWay);
         _resolver = new TransactionResolver(host, this, options.Time);
-        Controller = new MetaController(this, controller, options.Logger) { Shortages = host.Space.Shortages };
+        Controller = new ClusterController(this, controller, options.Logger) { Shortages = host.Space.Shortages };
         Agent = new NodeAgent(this, controller, options.Logger, boot);
         _courier = new MergeCourier(this);
         Returning = new ReturningNodes(Agent, FindNode);
     }
 
-    public MetaController Controller { get; }
+    public ClusterController Controller { get; }
 
     public NodeAgent Agent { get; }
 
@@ -188,7 +188,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            MetaLog.WorkFailed(_options.Logger, failure, Name, failure.Message);
+            ControlLog.WorkFailed(_options.Logger, failure, Name, failure.Message);
         }
     }
 
@@ -311,7 +311,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
         // The storage failed or the node is stopping. Both are reported elsewhere.
         catch (Exception failure) when (failure is IOException or InvalidOperationException)
         {
-            MetaLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
+            ControlLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
         }
     }
 
@@ -329,7 +329,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
 
     public void NoteDismissed(NodeName from)
     {
-        if (_host.Dismiss()) MetaLog.Dismissed(_options.Logger, Name, from);
+        if (_host.Dismiss()) ControlLog.Dismissed(_options.Logger, Name, from);
     }
 
     /// <summary>
@@ -393,7 +393,7 @@ internal sealed partial class NodeMeta : IMetaNode, IMergeNode
             // A failed storage or a stopping node is reported elsewhere. In any other case the write is retried.
             catch (Exception failure) when (failure is IOException or InvalidOperationException)
             {
-                MetaLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
+                ControlLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
                 lock (_lock)
                 {
                     _isInDoubt = true;

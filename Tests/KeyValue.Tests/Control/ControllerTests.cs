@@ -86,7 +86,7 @@ public sealed class ControllerTests
         StoreCluster cluster = Start(nodes: 3, groups: 1);
         // Let the controller's own messages arrive first.
         cluster.RunFor(Seconds(5));
-        NodeMeta meta = cluster.Nodes[cluster.Names[0]].Meta!;
+        NodeControl meta = cluster.Nodes[cluster.Names[0]].Meta!;
         NodeRow[] rows =
         [
             .. cluster.Nodes.Values.Select(n => new NodeRow(n.Name, n.Storage.StoreId, "", NodeIntent.Member)),
@@ -106,7 +106,7 @@ public sealed class ControllerTests
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = Options, RandomOrder = true });
         cluster.RunFor(Seconds(5));
-        NodeMeta meta = cluster.Nodes[cluster.Names[0]].Meta!;
+        NodeControl meta = cluster.Nodes[cluster.Names[0]].Meta!;
         NodeRow[] rows =
         [
             .. cluster.Nodes.Values.Select(n => new NodeRow(n.Name, n.Storage.StoreId, "", NodeIntent.Member)),

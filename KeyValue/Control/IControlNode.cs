@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What the controller and the agent need of the node they live on.</summary>
-internal interface IMetaNode
+internal interface IControlNode
 {
     NodeName Name { get; }
 

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Driving merges to their end.</content>
-internal sealed partial class MetaController
+internal sealed partial class ClusterController
 {
     /// <summary>Plans a merge; the next round orders it.</summary>
     private void Begin(MetaRegistry registry, MergeDecision decision, TimeSpan now, HashSet<string> round)

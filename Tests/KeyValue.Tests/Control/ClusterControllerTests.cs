@@ -5,20 +5,20 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Meta;
 
 /// <summary>What the controller does and when, on a fake node.</summary>
-public sealed class MetaControllerTests
+public sealed class ClusterControllerTests
 {
-    private readonly FakeMetaNode _node = new(nodes: 3);
-    private readonly MetaController _controller;
+    private readonly FakeControlNode _node = new(nodes: 3);
+    private readonly ClusterController _controller;
     private ulong _number;
 
-    public MetaControllerTests() =>
-        _controller = new MetaController(_node, new ControllerOptions(), NullLogger.Instance);
+    public ClusterControllerTests() =>
+        _controller = new ClusterController(_node, new ControllerOptions(), NullLogger.Instance);
 
     [Fact]
     public void A_joining_node_is_announced_only_when_its_row_is_durable()
     {
         TakeOver();
-        var joining = new FormationNode(new("node-4"), FakeMetaNode.Store(4));
+        var joining = new FormationNode(new("node-4"), FakeControlNode.Store(4));
         Assert.Equal(3, Told(Report(1)).Nodes.Count);
         _node.HoldWrites();
         Assert.Equal(3, Told(Report(1, joining)).Nodes.Count);
@@ -98,7 +98,7 @@ public sealed class MetaControllerTests
     public void A_lasting_failure_is_logged_once_and_retried_with_back_off()
     {
         var log = new CountingLogger();
-        var controller = new MetaController(_node, new ControllerOptions(), log);
+        var controller = new ClusterController(_node, new ControllerOptions(), log);
         _node.MetaTerm = new Term(3);
         _node.ReadFailure = new InvalidDataException("a row that cannot be read");
         for (int i = 0; i < 6000; i++) controller.Tick(_node.Now += TimeSpan.FromMilliseconds(20));

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Carrying out merges on this node's replicas.</content>
-internal sealed partial class NodeMeta
+internal sealed partial class NodeControl
 {
     int IMergeNode.MostChunkBytes =>
         Math.Min(_host.ReplicaOptions.SnapshotChunkBytes, MergeContent.MaxChunkBytes);

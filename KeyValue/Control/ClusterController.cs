@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// interval and sends orders. On other nodes it does nothing. All state that a later controller needs is in the rows or
 /// arrives within one report interval. Thread-safe.
 /// </summary>
-internal sealed partial class MetaController(IMetaNode node, ControllerOptions options, ILogger logger)
+internal sealed partial class ClusterController(IControlNode node, ControllerOptions options, ILogger logger)
 {
     /// <summary>A new controller collects reports for this many intervals before it decides anything.</summary>
     private const int ListeningIntervals = 3;
@@ -88,7 +88,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
                 if (!registry.Take(from, report, node.Now)) return;
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
                 if (registry.RaiseLevel(node.Now))
-                    MetaLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Highest.Program);
+                    ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Highest.Program);
                 _hasNews |= registry.Revision != before;
                 answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Leaderless)]);
             }
@@ -111,7 +111,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
             if (ActiveRegistry() is not { } registry) return GroupReply.Of(GroupReplyStatus.Unavailable);
             if (DependsOnNodes(request) && registry.IsListening(node.Now)) return GroupReply.Of(GroupReplyStatus.Busy);
             controller = registry.Controller;
-            var administration = new MetaAdministration(
+            var administration = new AdministrationServer(
                 registry, options.Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
             answer = administration.Serve(request);
             _hasNews = true;
@@ -146,12 +146,12 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
     {
         if (RefusalOf(registry, joining.Name, joining.Store) is { } refusal)
         {
-            if (_refusals.Add((joining, refusal))) MetaLog.JoinRefused(logger, node.Name, joining.Name, refusal);
+            if (_refusals.Add((joining, refusal))) ControlLog.JoinRefused(logger, node.Name, joining.Name, refusal);
             return;
         }
         if (registry.Nodes.TryGetValue(joining.Name, out NodeEntry? known) && known.Row.Store == joining.Store) return;
         registry.SetNode(new NodeRow(joining.Name, joining.Store, "", NodeIntent.Member), node.Now);
-        MetaLog.Joined(logger, node.Name, joining.Name, joining.Store);
+        ControlLog.Joined(logger, node.Name, joining.Name, joining.Store);
     }
 
     private string? RefusalOf(MetaRegistry registry, NodeName name, StoreId store)
@@ -197,7 +197,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
 #pragma warning restore CA1031
         {
             // Log each failure once and back off: most failures here last until an administrator steps in.
-            if (_lastFailure != failure.Message) MetaLog.Failed(logger, failure, node.Name, failure.Message);
+            if (_lastFailure != failure.Message) ControlLog.Failed(logger, failure, node.Name, failure.Message);
             _lastFailure = failure.Message;
             lock (_lock)
             {
@@ -226,7 +226,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
             _decidesFrom = now + ListeningIntervals * options.ReportInterval;
             _registry = registry;
         }
-        MetaLog.TookOver(logger, node.Name, term, rows.Count);
+        ControlLog.TookOver(logger, node.Name, term, rows.Count);
         await WriteAsync(term);
     }
 
@@ -327,7 +327,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
     {
         round.Add(decision);
         if (_lastRound.Contains(decision)) return;
-        MetaLog.Decided(logger, node.Name, decision);
+        ControlLog.Decided(logger, node.Name, decision);
         _recent.AddFirst(decision);
         if (_recent.Count > KeptDecisions) _recent.RemoveLast();
     }
@@ -410,7 +410,7 @@ internal sealed partial class MetaController(IMetaNode node, ControllerOptions o
     }
 }
 
-internal static partial class MetaLog
+internal static partial class ControlLog
 {
     [LoggerMessage(90, LogLevel.Information, "{Node}: controls the cluster in {Term}, {Rows} rows read")]
     public static partial void TookOver(ILogger logger, NodeName node, Term term, int rows);
