@@ -49,7 +49,7 @@ internal sealed record StoreRoster(
 
     private static string Causes(LostNode[] lost) => string.Join(" ", lost.Select(node => $"{node.Name}: {node.Cause}"));
 
-    /// <summary>Makes an exception of the type that the first lost node has met.</summary>
+    /// <summary>Makes an exception of the same type as the first lost node's failure.</summary>
     private static Exception Refusal(LostNode[] lost, string message) =>
         lost.Select(node => node.Failure).FirstOrDefault(failure => failure is not null) switch
         {

@@ -13,7 +13,7 @@ internal readonly record struct CacheExpiry(long AbsoluteTicks, long SlidingTick
     // Longer times are cut to this one, so that TimeSpan.MaxValue does not overflow.
     private const long LongestTicks = 100 * 365 * TimeSpan.TicksPerDay;
 
-    /// <summary>Extra life of a sliding entry. Reads within it need no write, however many they are.</summary>
+    /// <summary>Extra time to live for a sliding entry. Reads within this time need not renew the entry.</summary>
     private long SlackTicks => Math.Min(SlidingTicks / 20, TimeSpan.TicksPerSecond);
 
     public static CacheExpiry Of(DistributedCacheEntryOptions options, DateTimeOffset now)
@@ -37,7 +37,9 @@ internal readonly record struct CacheExpiry(long AbsoluteTicks, long SlidingTick
         BinaryPrimitives.WriteInt64LittleEndian(entry[sizeof(long)..], SlidingTicks);
     }
 
-    /// <summary>How long an entry lives that is used now; null for ever, and not positive if it has expired.</summary>
+    /// <summary>
+    /// The time to live of an entry that is used now. Null means no limit; zero or less means that it has expired.
+    /// </summary>
     public TimeSpan? TimeToLive(DateTimeOffset now)
     {
         long ticks = SlidingTicks == 0 ? long.MaxValue : SlidingTicks + SlackTicks;

@@ -22,8 +22,9 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     /// <summary>The answer for clients; without limits while this silo does not know of a formed cluster.</summary>
     public RoutesMessage Current => Known is { } known ? Encode(known) : None;
 
-    /// <summary>Waits for another version than <paramref name="seen"/>; null if there is none for some
-    /// seconds.</summary>
+    /// <summary>
+    /// Waits for routes that differ from <paramref name="seen"/>; null if they do not change within a few seconds.
+    /// </summary>
     public async Task<RoutesMessage?> NextAsync(Guid seen)
     {
         if (Known is { } known && Encode(known) is var message && message.Version != seen) return message;
@@ -38,7 +39,7 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     /// <summary>Answers a silo that has no node; see <see cref="ISiloTransport.WaitForKnowledge"/>.</summary>
     public async Task<StoreKnowledgeMessage?> NextKnowledgeAsync(Guid seen)
     {
-        // Only what a node here knows is passed on. Otherwise old knowledge could go round among silos without nodes.
+        // Only a silo with a node answers. Otherwise silos without nodes could pass old routes around.
         if (nodes.FormedStore is null) return null;
         await NextAsync(seen);
         return nodes.FormedStore is { } store && StoreKnowledge.Of(store) is var known
@@ -46,7 +47,7 @@ internal sealed class SiloRoutes(SiloNodes nodes)
             : null;
     }
 
-    /// <summary>Takes over what another silo's node knows.</summary>
+    /// <summary>Stores the cluster's record and ranges that another silo has sent.</summary>
     public void Learn(StoreKnowledgeMessage message) => _learned = StoreKnowledge.From(message);
 
     /// <summary>Returns the same message until the groups' ranges change.</summary>

@@ -66,8 +66,8 @@ public sealed record StoreLimits
     /// empty.</exception>
     public void Check(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
-        Arguments.CheckKey(key, ColumnFamily.Default, this);
-        Arguments.CheckValue(value, this);
+        ArgumentChecks.CheckKey(key, ColumnFamily.Default, this);
+        ArgumentChecks.CheckValue(value, this);
     }
 
     /// <summary>Encodes the limits for the formation record and for snapshots.</summary>

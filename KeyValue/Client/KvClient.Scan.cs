@@ -12,9 +12,9 @@ public sealed partial class KvClient
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (start, end) = (Copy(start), Copy(end));
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckBound(start, routes.Limits);
-        Arguments.CheckEnd(end, routes.Limits);
-        Arguments.CheckFamily(options.Family);
+        ArgumentChecks.CheckBound(start, routes.Limits);
+        ArgumentChecks.CheckEnd(end, routes.Limits);
+        ArgumentChecks.CheckFamily(options.Family);
         if (options.Limit < 0) throw new KeyValueArgumentException("BadArgument",
             $"The limit is {options.Limit}; it must be 0 (all) or more.");
 

@@ -25,7 +25,7 @@ public sealed partial class KvClient
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckKey(key, options.Family, routes.Limits);
+        ArgumentChecks.CheckKey(key, options.Family, routes.Limits);
         RequestKind kind = KindOf(options.Consistency);
         var read = new ReadBatchWriter();
         read.AddRow(options.Family, key.Span);
@@ -81,8 +81,8 @@ public sealed partial class KvClient
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
-        for (int i = 0; i < conditions.Count; i++) Arguments.Check(conditions[i], routes.Limits);
-        for (int i = 0; i < writes.Count; i++) Arguments.Check(writes[i], routes.Limits);
+        for (int i = 0; i < conditions.Count; i++) ArgumentChecks.Check(conditions[i], routes.Limits);
+        for (int i = 0; i < writes.Count; i++) ArgumentChecks.Check(writes[i], routes.Limits);
         // Encoded before anything is waited for: the caller may change its keys and values then.
         byte[] encoded = Operation.Transaction(conditions, writes);
         if (encoded.Length > routes.Limits.MaxBatchBytes)

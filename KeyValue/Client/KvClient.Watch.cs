@@ -16,8 +16,8 @@ public sealed partial class KvClient
         TimeSpan deadline = NextDeadline();
         range = new KeyRange(Copy(range.Start), Copy(range.End));
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckBound(range.Start, routes.Limits);
-        Arguments.CheckEnd(range.End, routes.Limits);
+        ArgumentChecks.CheckBound(range.Start, routes.Limits);
+        ArgumentChecks.CheckEnd(range.End, routes.Limits);
         if (!range.End.IsEmpty && range.Start.Span.SequenceCompareTo(range.End.Span) >= 0)
             throw new KeyValueArgumentException("BadArgument", "The range to watch is empty; its start must be below its end.");
         WatchSender sender = LazyInitializer.EnsureInitialized(ref _watchSender, () => new WatchSender(this, _time));

@@ -81,8 +81,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         try
         {
-            Arguments.CheckKey(key, family, routes.Limits);
-            Arguments.CheckValue(value, routes.Limits);
+            ArgumentChecks.CheckKey(key, family, routes.Limits);
+            ArgumentChecks.CheckValue(value, routes.Limits);
             return Write(
                 routes, deadline, key, Operation.Put(family, key.Span, value.Span), AnswerStatus.Ok, cancellationToken);
         }
@@ -103,8 +103,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (key, suffix) = (Copy(key), Copy(suffix));
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckKey(key, family, routes.Limits);
-        Arguments.CheckValue(suffix, routes.Limits);
+        ArgumentChecks.CheckKey(key, family, routes.Limits);
+        ArgumentChecks.CheckValue(suffix, routes.Limits);
         byte[] operation = Operation.Append(family, key.Span, suffix.Span);
         OperationAnswer answer = await Write(routes, deadline, key, operation, expected: null, cancellationToken);
         if (answer.Status == AnswerStatus.ValueTooLarge)
@@ -119,7 +119,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckKey(key, family, routes.Limits);
+        ArgumentChecks.CheckKey(key, family, routes.Limits);
         await Write(routes, deadline, key, Operation.Delete(family, key.Span), AnswerStatus.Ok, cancellationToken);
     }
 
@@ -130,9 +130,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (key, expected, replacement) = (Copy(key), Copy(expected), Copy(replacement));
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckKey(key, family, routes.Limits);
-        if (expected is { } old) Arguments.CheckValue(old, routes.Limits);
-        if (replacement is { } next) Arguments.CheckValue(next, routes.Limits);
+        ArgumentChecks.CheckKey(key, family, routes.Limits);
+        if (expected is { } old) ArgumentChecks.CheckValue(old, routes.Limits);
+        if (replacement is { } next) ArgumentChecks.CheckValue(next, routes.Limits);
         byte[] operation = Operation.CompareAndSet(family, key.Span, expected?.ToArray(), replacement?.ToArray());
         OperationAnswer answer = await Write(routes, deadline, key, operation, expected: null, cancellationToken);
         if (answer.Status == AnswerStatus.Mismatch) return new CompareAndSetResult(Applied: false, answer.Value);
@@ -152,7 +152,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         bool hasDeadline = false;
         foreach (WriteOperation operation in operations)
         {
-            Arguments.Check(operation, routes.Limits);
+            ArgumentChecks.Check(operation, routes.Limits);
             hasDeadline |= operation.TimeToLive is not null;
         }
         if (hasDeadline)
@@ -181,7 +181,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
-        Arguments.CheckKey(key, options.Family, routes.Limits);
+        ArgumentChecks.CheckKey(key, options.Family, routes.Limits);
         RequestKind kind = KindOf(options.Consistency);
         byte[] read = ReadBatchWriter.OneGet(options.Family, key.Span);
         GroupId group = routes.Ranges.Find(key.Span).Group;

@@ -16,10 +16,10 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     private ulong _firstSession;
     private ulong _attempts;
 
-    // The highest epoch that any group has told. A group accepts every epoch from its own upwards.
+    // The highest epoch that any group has reported. A group accepts its own epoch and all higher ones.
     private long _epoch;
 
-    /// <summary>The client has opened a session. The first one makes its transactions' ids unique.</summary>
+    /// <summary>Remembers the client's first session, whose id makes the ids of its transactions unique.</summary>
     public void NoteSession(SessionId session) => Interlocked.CompareExchange(ref _firstSession, session.Value, 0);
 
     /// <summary>Applies all of a transaction or nothing, at one moment.</summary>
@@ -58,7 +58,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     {
         TransactionPart deciding = parts[0];
         ReadOnlyMemory<byte> key = deciding.Content.FindBounds().First;
-        // Forgetting a transaction that never was changes nothing, but opens a session.
+        // Open a session with a write that changes nothing: forget a transaction that does not exist.
         if (Volatile.Read(ref _firstSession) == 0)
             await SendEarlyStepAsync(deciding, TransactionStep.Forget(default, key.Span), mayWait: true, call);
         Identity identity;
@@ -126,7 +126,9 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         part.MayHoldLocks = part.HasSucceeded;
     }
 
-    /// <summary>Sends a step before the decision. Whatever becomes of it, the transaction has not committed.</summary>
+    /// <summary>
+    /// Sends a step that precedes the decision. Even if its outcome is unknown, the transaction has not committed.
+    /// </summary>
     private async Task<OperationAnswer> SendEarlyStepAsync(TransactionPart part, byte[] step, bool mayWait, Call call)
     {
         try

@@ -36,7 +36,7 @@ public static partial class Operation
     /// <summary>Makes the target the owner of the content that it has absorbed.</summary>
     public static byte[] TakeOver(MergeId merge) => Start(OperationKind.TakeOver, merge).ToArray();
 
-    /// <summary>Ends a merge in the target, unless that took over before.</summary>
+    /// <summary>Makes the target abandon a merge, unless it has already taken over the source's keys.</summary>
     public static byte[] Abandon(MergeId merge) => Start(OperationKind.Abandon, merge).ToArray();
 
     /// <summary>Lets the source serve again after the target abandoned the merge.</summary>

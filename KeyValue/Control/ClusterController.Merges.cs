@@ -14,7 +14,7 @@ internal sealed partial class ClusterController
         if (!isFree) return;
         Note(decision.ToString(), round);
         registry.BeginMerge(decision.Group, decision.Into, isAsked: false, decision.Reason);
-        _hasNews = true;
+        _runs.NoteNews();
     }
 
     /// <summary>Runs one merge at a time, so that no group is frozen while it only waits for its turn.</summary>

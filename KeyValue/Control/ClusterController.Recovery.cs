@@ -13,7 +13,7 @@ internal sealed partial class ClusterController
         {
             if (ActiveRegistry() is null) return;
             _repairs = rows;
-            _hasNews = true;
+            _runs.NoteNews();
         }
     }
 

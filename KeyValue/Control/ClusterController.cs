@@ -14,11 +14,9 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private const int ListeningIntervals = 3;
     private const int RowsPerWrite = 1000;
     private const int KeptDecisions = 50;
-    private const int MostDoublings = 6;
-
-    private static readonly TimeSpan LeastInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
+    private readonly RunSchedule _runs = new(options.DecisionInterval);
     private readonly Dictionary<GroupId, byte[]?> _askedSplits = [];
     private readonly Dictionary<GroupId, NodeName> _askedTransfers = [];
     private readonly LinkedList<string> _recent = [];
@@ -29,17 +27,10 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private int _toldLevel = -1;
     private MetaRegistry? _registry;
     private TimeSpan _decidesFrom;
-    private TimeSpan _ranAt;
     private TimeSpan _tickedAt;
-    private bool _hasNews;
 
-    // Invariant: at most one run goes on; set and cleared under the lock.
-    private bool _running;
-
-    // Consecutive failed runs. Only RunAsync touches the first two fields.
-    private int _failures;
+    // Why the last run failed; null if it succeeded. Only RunAsync touches it.
     private string? _lastFailure;
-    private TimeSpan _retryAt;
 
     /// <summary>
     /// Whether this is the active controller: it has read its rows, and its node still leads the meta group.
@@ -66,12 +57,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             bool wasAway = now - _tickedAt >= options.Placement.SuspectAfter;
             _tickedAt = now;
             if (_registry is not null && (wasAway || _registry.Controller != node.MetaTerm)) Resign();
-            if (_running || node.MetaTerm is null || now < _retryAt) return;
-            TimeSpan wait = _hasNews ? LeastInterval : options.DecisionInterval;
-            if (_registry is not null && now - _ranAt < wait) return;
-            _running = true;
-            _hasNews = false;
-            _ranAt = now;
+            if (node.MetaTerm is null || !_runs.TryBegin(now, isUrgent: _registry is null)) return;
         }
         node.Start(RunAsync);
     }
@@ -89,7 +75,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
                 if (registry.RaiseLevel(node.Now))
                     ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Highest.Program);
-                _hasNews |= registry.Revision != before;
+                if (registry.Revision != before) _runs.NoteNews();
                 answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Leaderless)]);
             }
         }
@@ -114,7 +100,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             var administration = new AdministrationServer(
                 registry, options.Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
             answer = administration.Serve(request);
-            _hasNews = true;
+            _runs.NoteNews();
         }
         // Answer only when the changes are durable and it is certain that no later controller exists.
         return await WriteAsync(controller) && await IsStillAsync(controller)
@@ -188,7 +174,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (Interlocked.Exchange(ref _repairs, null) is { } rows) await RepairAsync(rows);
             else if (_registry is null) await TakeOverAsync();
             else await DecideAsync();
-            _failures = 0;
+            lock (_lock) _runs.NoteSuccess();
             _lastFailure = null;
         }
         // The cluster keeps working without a controller, but the log must say why it has none.
@@ -201,13 +187,13 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             _lastFailure = failure.Message;
             lock (_lock)
             {
-                _retryAt = node.Now + options.DecisionInterval * Math.Pow(2, Math.Min(_failures++, MostDoublings));
+                _runs.NoteFailure(node.Now);
                 Resign();
             }
         }
         finally
         {
-            lock (_lock) _running = false;
+            lock (_lock) _runs.End();
         }
     }
 
@@ -408,40 +394,4 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         _refusals.Clear();
         _repairs = null;
     }
-}
-
-internal static partial class ControlLog
-{
-    [LoggerMessage(90, LogLevel.Information, "{Node}: controls the cluster in {Term}, {Rows} rows read")]
-    public static partial void TookOver(ILogger logger, NodeName node, Term term, int rows);
-
-    [LoggerMessage(91, LogLevel.Information, "{Node}: {Decision}")]
-    public static partial void Decided(ILogger logger, NodeName node, string decision);
-
-    [LoggerMessage(92, LogLevel.Information, "{Node}: {Joined} joins with store {Store}")]
-    public static partial void Joined(ILogger logger, NodeName node, NodeName joined, StoreId store);
-
-    [LoggerMessage(93, LogLevel.Information, "{Node}: {Order}: {Result}")]
-    public static partial void Obeyed(ILogger logger, NodeName node, string order, string result);
-
-    [LoggerMessage(
-        94, LogLevel.Information, "{Node}: all nodes run version {Program} or later: the cluster's level is {Level} "
-        + "from now on, and older versions cannot take part any more")]
-    public static partial void LevelRises(ILogger logger, NodeName node, int level, string program);
-
-    [LoggerMessage(97, LogLevel.Critical, "{Node}: cannot control the cluster: {Reason}")]
-    public static partial void Failed(ILogger logger, Exception failure, NodeName node, string reason);
-
-    [LoggerMessage(95, LogLevel.Warning, "{Node}: {Joining} may not join: {Reason}")]
-    public static partial void JoinRefused(ILogger logger, NodeName node, NodeName joining, string reason);
-
-    [LoggerMessage(98, LogLevel.Critical, "{Node}: was removed from the cluster, says {Told}: it serves nothing any "
-        + "more, and its replicas go. Stop it; to use it again, start it with an empty data directory")]
-    public static partial void Dismissed(ILogger logger, NodeName node, NodeName told);
-
-    [LoggerMessage(99, LogLevel.Error, "{Node}: work for the controller ended early: {Reason}")]
-    public static partial void WorkFailed(ILogger logger, Exception failure, NodeName node, string reason);
-
-    [LoggerMessage(96, LogLevel.Error, "{Node}: the cluster's nodes could not be recorded: {Reason}")]
-    public static partial void NotRecorded(ILogger logger, Exception failure, NodeName node, string reason);
 }

@@ -116,7 +116,7 @@ internal sealed record ThawOrder(GroupId Group, MergeId Merge) : Order(Group);
 /// </summary>
 internal sealed record MergePart(GroupId Target, MergeChunk Chunk) : ControlMessage;
 
-/// <summary>What became of a part. Sent as one byte.</summary>
+/// <summary>The target's response to a chunk. Sent as one byte.</summary>
 internal enum MergeReplyStatus : byte
 {
     /// <summary>The target wants the chunk at <see cref="MergeReply.NextOffsetBytes"/>.</summary>
@@ -125,7 +125,7 @@ internal enum MergeReplyStatus : byte
     /// <summary>The target wants no more: it has taken over the source or abandoned the merge.</summary>
     Over = 1,
 
-    /// <summary>It cannot be taken: the text says why.</summary>
+    /// <summary>The target cannot take over the source. The text says why.</summary>
     Refused = 2,
 
     /// <summary>This node cannot take the chunk now. The next order says where to send it.</summary>

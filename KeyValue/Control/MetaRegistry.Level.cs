@@ -27,7 +27,7 @@ internal sealed partial class MetaRegistry
         return true;
     }
 
-    /// <summary>What nodes are told: the level that is durable; -1 while it may be about to rise.</summary>
+    /// <summary>The durable level, which is announced to nodes; -1 while it may be about to rise.</summary>
     public int LevelToTell(TimeSpan now) =>
         _durableLevel == 0 && (Level > 0 || IsListening(now)) ? -1 : _durableLevel;
 

@@ -224,7 +224,7 @@ internal abstract class MapNode(long stamp)
         return low;
     }
 
-    /// <summary>Whether there is a key at an index whose cached bytes are those of the given key.</summary>
+    /// <summary>Whether the index holds a key whose cached bytes equal those of the given key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsCachedAlike(int at, ReadOnlySpan<byte> key, ulong prefix) =>
         at < Count && _prefixes[at] == prefix && (_nextPrefixes is null || _nextPrefixes[at] == NextPrefixOf(key));

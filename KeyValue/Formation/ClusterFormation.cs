@@ -290,7 +290,8 @@ internal sealed class ClusterFormation(
         }
         lock (_lock) _record = record;
         FormationLog.Formed(logger, self, record.Cluster, record.Nodes.Count, record.Groups.Count);
-        // The node that decided tells the others. A later node of its name must not: some of them may have left.
+        // The node that formed the cluster tells the others. Its replacement must not, because some may have left
+        // since.
         if (record.Nodes[0] == new FormationNode(self, storage.StoreId))
         {
             byte[] decided = new FormationDecided(self, storage.StoreId, record.Encode()).Encode();

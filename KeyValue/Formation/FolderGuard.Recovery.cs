@@ -7,11 +7,10 @@ internal sealed partial class FolderGuard
 {
     // When each expelled store was last told so. Guarded by the lock.
     private readonly Dictionary<StoreId, TimeSpan> _turnedAway = [];
-    private volatile bool _isLastOne;
 
     /// <summary>Lets the node start even if no other node answers. It still exchanges messages of groups only with
     /// nodes that have checked its folder.</summary>
-    public void StopWaiting() => _isLastOne = true;
+    public void StopWaiting() => _peers.StopWaiting();
 
     /// <summary>Tells the sender of a frame to stop if it was expelled. The frame must then be ignored.</summary>
     public bool TurnAwayIfExpelled(StoreId sender)
@@ -34,7 +33,7 @@ internal sealed partial class FolderGuard
         lock (_lock)
         {
             if (message.Expelled != storage.StoreId || _record is null || _refusal is not null) return;
-            _speaksWith = [];
+            _peers.SpeakWithNone();
             _refusal = $"{self} was expelled: {message.From} says that the cluster was recovered without it. Its " +
                 "data must not be used again. Move that away and start it empty: it then joins as a new node.";
         }

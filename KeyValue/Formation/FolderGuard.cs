@@ -5,24 +5,22 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a node out of its cluster whose folder is an older copy, put back from a backup or with a snapshot of its
-/// machine: it would have forgotten votes that it gave and entries that it acknowledged. Any thread may call its members.
+/// Keeps a node out of its cluster if its folder is an older copy, restored from a backup or from a snapshot of its
+/// machine. Such a node has forgotten its votes and the entries that it acknowledged. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>Each opening of a folder begins a life with a random id, which the folder records before anybody hears of it.
-/// The node tells every other one its lives and how much was written in each. The others remember the latest life
-/// durably at once, and how far it has come every few seconds. An older copy lacks that life, or ended it earlier: a node that
-/// knows better says so, and the node with the copy stops for good.</para>
-/// <para>A node that starts takes part in nothing until most nodes of the cluster, itself counted, have noted its life.
-/// So of 2n + 1 nodes an older copy is found out unless n others are away or never heard of the later life.
-/// Groups may have a majority where the cluster has none: so after <paramref name="patience"/> the node
-/// goes on with those nodes that have noted its life for that long. It exchanges messages of groups with no other node,
-/// so that a node that knows better can say so first. In a cluster whose groups have one replica each, it then goes on even
-/// if nobody answers: it may be the only node that is left, and no other one has its data.</para>
-/// <para>A folder that was made in this life has nothing to forget, and the only node of a cluster has nobody to ask. If
-/// others have joined since the folder was copied, the node stops as soon as one of them tells it of its own folder.
-/// Storage that does not say how much was written keeps earlier openings out by itself, as slots in a database do. Idle
-/// nodes write nothing, and so tell nothing.</para>
+/// <para>Each opening of a folder begins a life, whose random id the folder records before it is announced. The node
+/// tells all others its lives and how much was written in each. They record the latest life at once, and its progress
+/// every few seconds. An older copy lacks that life or has written less in it. A node that notices this says so, and
+/// the node with the copy stops for good.</para>
+/// <para>A starting node waits until a majority of the nodes, including itself, has recorded its life. So among 2n + 1
+/// nodes, an older copy is found unless n others are down or never heard of the later life. A group can have a majority
+/// while the cluster has none. So the node also works with each node that recorded its life at least
+/// <paramref name="patience"/> ago. It exchanges no Raft messages with the rest, which may still object. If every group
+/// has one replica, the node starts after that time even without an answer, because no other node has its data.</para>
+/// <para>A new folder needs no check, and the only node of a cluster has nobody to ask. If other nodes have joined
+/// since its folder was copied, it stops when the first of them makes contact. Storage that does not report how much
+/// was written, such as a slot in a database, fences earlier openings itself. Idle nodes announce nothing.</para>
 /// </remarks>
 /// <param name="now">The time by the node's own clock.</param>
 /// <param name="newId">Random, never the same twice.</param>
@@ -36,45 +34,42 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // Guarded by the lock. The other members, and the latest life that was heard of each folder.
-    private readonly SortedDictionary<NodeName, Peer> _peers = [];
-    private readonly Dictionary<StoreId, Heard> _heard = [];
+    // Guarded by the lock.
+    private readonly FolderPeers _peers = new(self, patience);
+    private readonly HeardLives _heard = new(faults);
     private readonly List<FolderLife> _lives = [];
     private FormationRecord? _record;
-    private TimeSpan _beganAt;
     private bool _hasAskedNobody;
     private TimeSpan _tellStrangerAt;
     private bool _isTelling;
-    private bool _speaksWithAll;
     private bool _isNoting;
 
     // When this node last recorded what it had heard, and how much was written to its own folder by then.
     private (TimeSpan At, ulong? Written) _recorded;
 
-    // Read from any thread. The nodes with which this one exchanges messages of groups; null: all.
-    private volatile HashSet<NodeName>? _speaksWith = [];
+    // Read from any thread.
     private volatile string? _refusal;
 
-    /// <summary>Called once if this folder turned out to be an older copy: whatever takes part must stop.</summary>
+    /// <summary>Raised once if this folder turns out to be an older copy. All replicas must then stop.</summary>
     public event Action<string>? Refused;
 
     /// <summary>Why this folder must not be used any more; null while it may.</summary>
     public string? Refusal => _refusal;
 
-    /// <summary>The nodes that have not noted yet in which life this one's folder is.</summary>
+    /// <summary>The nodes that have not yet recorded this folder's current life.</summary>
     public IReadOnlyList<WaitedForNode> WaitingFor
     {
         get
         {
             lock (_lock)
             {
-                return [.. _peers.Values.Where(peer => peer.NotedAt is null)
+                return [.. _peers.All.Where(peer => peer.NotedAt is null)
                     .Select(peer => new WaitedForNode(peer.Node.Name, null))];
             }
         }
     }
 
-    /// <summary>For checks: the present life; null while others do not hear of it.</summary>
+    /// <summary>For tests: the folder's current life; null while it is not announced.</summary>
     internal ulong? Life
     {
         get
@@ -83,14 +78,14 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
     }
 
-    /// <summary>For checks: whether it is durable here that another node's folder is in that life.</summary>
+    /// <summary>For tests: whether this node has durably recorded that life of another node's folder.</summary>
     internal bool HasNoted(StoreId store, ulong life)
     {
-        lock (_lock) return _heard.TryGetValue(store, out Heard? heard) && heard.IsDurable && heard.Life.Id == life;
+        lock (_lock) return _heard.IsDurable(store, life);
     }
 
     /// <summary>Whether messages of groups may be exchanged with a node.</summary>
-    public bool SpeaksWith(NodeName node) => _speaksWith is not { } nodes || nodes.Contains(node);
+    public bool SpeaksWith(NodeName node) => _peers.SpeaksWith(node);
 
     /// <summary>Begins a life of the folder; completes when the node may take part.</summary>
     /// <param name="isNew">Whether the folder was made in this life. One without a formation record may be older: a copy
@@ -106,7 +101,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             if (_refusal is { } refusal) throw new FormationException(refusal);
             if (storage.Written is not { } written)
             {
-                _speaksWith = null;
+                _peers.SpeakWithAll();
                 return;
             }
             _lives.Add(new FolderLife(newId(), written));
@@ -117,16 +112,16 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         lock (_lock)
         {
             _isTelling = true;
-            _beganAt = now();
-            _hasAskedNobody = !isNew && _peers.Count == 0;
-            if (isNew) (_speaksWith, _speaksWithAll) = (null, true);
+            _peers.BeginWaiting(now());
+            _hasAskedNobody = !isNew && _peers.All.Count == 0;
+            if (isNew) _peers.SpeakWithAll();
             if (isNew || _hasAskedNobody) _accepted.TrySetResult();
         }
         Tick(now());
         await _accepted.Task;
     }
 
-    /// <summary>Records a later form of the formation record, with what is remembered of folders.</summary>
+    /// <summary>Rewrites the formation record, together with the known lives of folders.</summary>
     public ValueTask RewriteAsync(FormationRecord record)
     {
         lock (_lock)
@@ -136,7 +131,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
     }
 
-    /// <summary>Tells the others what they have not noted yet.</summary>
+    /// <summary>Announces this folder's life and progress to the nodes that have not recorded them yet.</summary>
     public void Tick(TimeSpan time)
     {
         if (BeginRecordingProgress(time)) _ = NoteAsync(withProgress: true);
@@ -145,9 +140,9 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         lock (_lock)
         {
             if (!_isTelling || _refusal is not null) return;
-            if (!_speaksWithAll) Judge(time);
+            if (_peers.Judge(_record!, time)) _accepted.TrySetResult();
             ulong written = storage.Written!.Value;
-            foreach (Peer peer in _peers.Values)
+            foreach (FolderPeer peer in _peers.All)
             {
                 bool knows = peer.NotedAt is not null && peer.NotedWritten == written;
                 if (knows || peer.IsEarlierProgram || time < peer.TellAt) continue;
@@ -160,10 +155,10 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         foreach (NodeName peer in told) Send(peer, frame);
     }
 
-    /// <summary>Another node tells in which life its folder is.</summary>
+    /// <summary>Handles another node's announcement of its folder's life.</summary>
     public void Receive(FolderTold told)
     {
-        Peer? peer;
+        FolderPeer? peer;
         bool isOlder = false, isNoted = false, begins = false;
         ulong written = 0;
         lock (_lock)
@@ -171,11 +166,11 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             // A node whose storage failed says nothing any more.
             if (_refusal is not null || storage.Failure is not null) return;
             if (told.Folder.Lives.Count == 0 || _record is null) return;
-            peer = FindPeer(told);
+            peer = _peers.Find(told);
             if (peer is not null)
             {
-                isOlder = !TryTake(told, peer, out isNoted);
-                written = _heard[told.Store].Life.Written;
+                isOlder = !_heard.TryTake(told, peer, out isNoted);
+                written = _heard.WrittenBy(told.Store);
                 begins = !isOlder && !isNoted && !_isNoting;
                 _isNoting |= begins;
             }
@@ -186,22 +181,22 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         if (begins) _ = NoteAsync(withProgress: false);
     }
 
-    /// <summary>Another node has noted in which life this one's folder is, or knows of a later one.</summary>
+    /// <summary>Handles another node's answer: it has recorded this folder's life, or it knows a later one.</summary>
     public void Receive(FolderAnswer answer)
     {
         lock (_lock)
         {
             // An answer to an earlier life is late.
             if (!_isTelling || _refusal is not null || answer.Life != _lives[^1].Id) return;
-            // A machine that was restored with its memory is still in the same life, but has less than it once told.
+            // A machine that was restored with its memory is in the same life, but has written less than it announced.
             if (!answer.IsOlder && answer.Written <= storage.Written)
             {
-                if (FindPeer(answer) is not { } peer) return;
+                if (_peers.Find(answer) is not { } peer) return;
                 peer.NotedAt ??= now();
                 peer.NotedWritten = Math.Max(peer.NotedWritten, answer.Written);
                 return;
             }
-            _speaksWith = [];
+            _peers.SpeakWithNone();
             _refusal = $"{self} has an older copy of its data directory: {answer.From} knows that more was written to "
                 + "it. It must not vote or answer as if it had forgotten nothing. Put the latest data directory back; if "
                 + $"that is lost, say 'node replace {self}' to the cluster and start it again with an empty one when "
@@ -210,12 +205,14 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         _ = StopAsync(_refusal);
     }
 
-    /// <summary>A node that runs an earlier program remembers no folders: it is spoken with as ever.</summary>
+    /// <summary>
+    /// Notes that a node runs version 0.1.0. It records no lives, so messages to it need not wait for that.
+    /// </summary>
     public void HearEarlierProgram(StoreId store)
     {
         lock (_lock)
         {
-            Peer? peer = _peers.Values.FirstOrDefault(peer => peer.Node.Store == store);
+            FolderPeer? peer = _peers.All.FirstOrDefault(peer => peer.Node.Store == store);
             if (peer is null || peer.IsEarlierProgram) return;
             peer.IsEarlierProgram = true;
             peer.NotedAt ??= now();
@@ -229,53 +226,21 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             && !alive.RemembersFolders && alive.Header.To == storage.StoreId) HearEarlierProgram(alive.Header.From);
     }
 
-    /// <summary>Takes over in which life another member's folder is; false if the folder is an older copy. Under the
-    /// lock.</summary>
-    private bool TryTake(FolderTold told, Peer peer, out bool isNoted)
-    {
-        isNoted = false;
-        if (_heard.TryGetValue(told.Store, out Heard? heard) && !told.Folder.Remembers(heard.Life)
-            && !faults.Has(FaultPoint.OldCopyAccepted)) return false;
-        if (heard?.Life.Id != told.Folder.Present)
-        {
-            _heard[told.Store] = heard = new Heard { IsDurable = false };
-            // It may have been away when this node told it last.
-            peer.TellAgain();
-        }
-        heard.Life = new FolderLife(told.Folder.Present, Math.Max(heard.Life.Written, told.Folder.Written));
-        isNoted = heard.IsDurable;
-        return true;
-    }
-
-    /// <summary>Answers a node that is no member as far as this one knows.</summary>
+    /// <summary>Answers a node that is not a known member.</summary>
     private void AnswerStranger(FolderTold told)
     {
-        // If it was removed meanwhile, it must come up to hear of it. Nobody here takes messages of groups from it.
+        // A removed node must be able to start, to learn of its removal. Its Raft messages are ignored here.
         Answer(told.From, told.Folder.Present, written: 0, isOlder: false);
         byte[] frame;
         lock (_lock)
         {
-            // Two that do not know each other must not go on answering each other.
+            // Two nodes that do not know each other must not answer each other for ever.
             if (!_hasAskedNobody || now() < _tellStrangerAt) return;
             _tellStrangerAt = now() + TellAgainAfter;
             frame = EncodeTold();
         }
-        // If it joined after this folder was copied, it knows better.
+        // If the sender joined after this folder was copied, it knows a later life and will say so.
         Send(told.From, frame);
-    }
-
-    /// <summary>Decides with whom this node speaks. Under the lock.</summary>
-    private void Judge(TimeSpan time)
-    {
-        Peer[] noted = [.. _peers.Values.Where(peer => peer.NotedAt is not null)];
-        bool areMost = 2 * (noted.Length + 1) > _peers.Count + 1;
-        _speaksWith =
-            [.. noted.Where(peer => areMost || time - peer.NotedAt >= patience).Select(peer => peer.Node.Name)];
-        _speaksWithAll = _speaksWith.Count == _peers.Count;
-        // A cluster that one node formed has single replicas, too, but gets more as it grows.
-        bool hasSingleReplicas = _record!.Nodes.Count > 1 && _record.Groups.All(group => group.Replicas.Count == 1);
-        bool mayBeAlone = (hasSingleReplicas || _isLastOne) && time - _beganAt >= patience;
-        if (_speaksWith.Count > 0 || mayBeAlone) _accepted.TrySetResult();
     }
 
     /// <summary>Whether it is time to record how far the other folders have come. Only a node that writes anyway does so:
@@ -290,19 +255,19 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
     }
 
-    /// <summary>Notes durably what was heard of others' folders, all that has come meanwhile at once.</summary>
+    /// <summary>
+    /// Durably records the lives of other folders. One write covers all announcements that have arrived.
+    /// </summary>
     /// <param name="withProgress">Writes the record even if no folder has begun a new life.</param>
     private async Task NoteAsync(bool withProgress)
     {
         for (; ; withProgress = false)
         {
-            (Peer Peer, Heard Heard, FolderLife Life)[] noted;
+            (FolderPeer Peer, HeardLife Heard, FolderLife Life)[] noted;
             ValueTask writing;
             lock (_lock)
             {
-                noted = [.. _peers.Values.Where(peer => _heard.ContainsKey(peer.Node.Store))
-                    .Select(peer => (peer, _heard[peer.Node.Store], _heard[peer.Node.Store].Life))
-                    .Where(other => !other.Item2.IsDurable)];
+                noted = [.. _heard.Of(_peers).Where(other => !other.Heard.IsDurable)];
                 _isNoting = noted.Length > 0 || withProgress;
                 if (!_isNoting) return;
                 writing = storage.RewriteFormationAsync(Encode());
@@ -320,15 +285,17 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             }
             lock (_lock)
             {
-                foreach ((_, Heard heard, _) in noted) heard.IsDurable = true;
+                foreach ((_, HeardLife heard, _) in noted) heard.IsDurable = true;
                 _recorded = (now(), storage.Written);
             }
-            foreach ((Peer peer, _, FolderLife life) in noted) Answer(peer.Node.Name, life.Id, life.Written, isOlder: false);
+            foreach ((FolderPeer peer, _, FolderLife life) in noted)
+                Answer(peer.Node.Name, life.Id, life.Written, isOlder: false);
         }
     }
 
-    /// <summary>Stops the node at once. Then the folder records that it must not be used, so that no later start needs to
-    /// meet a node that knows better.</summary>
+    /// <summary>
+    /// Stops the node at once, and marks the folder as unusable. A later start then fails without asking other nodes.
+    /// </summary>
     private async Task StopAsync(string refusal)
     {
         FolderLog.Refused(logger, self, refusal);
@@ -339,7 +306,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             lock (_lock) writing = storage.RewriteFormationAsync(Encode());
             await writing;
         }
-        // It has stopped all the same.
+        // The node has stopped even if the mark was not written.
         catch (Exception failure) when (failure is IOException or InvalidOperationException)
         {
             FolderLog.NotNoted(logger, failure, self, failure.Message);
@@ -354,26 +321,15 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         FolderMemory memory = FolderMemory.Decode(bytes.ToArray()).Memory;
         _lives.AddRange(memory.Own);
         _refusal = memory.Refusal.Length > 0 ? memory.Refusal : null;
-        foreach ((StoreId store, FolderLife life) in memory.Others)
-            _heard[store] = new Heard { Life = life, IsDurable = true };
+        _heard.Load(memory);
     }
 
-    /// <summary>Takes over who is a member. Under the lock.</summary>
+    /// <summary>Updates the peers from the record's members. The caller holds the lock.</summary>
     private void Take(FormationRecord record)
     {
         _record = record;
-        foreach (NodeName gone in _peers.Keys.Where(name => !record.TryGetStore(name, out _)).ToArray()) _peers.Remove(gone);
-        foreach (FormationNode node in record.Members)
-        {
-            if (node.Name == self || (_peers.TryGetValue(node.Name, out Peer? peer) && peer.Node == node)) continue;
-            _peers[node.Name] = new Peer(node);
-            _speaksWithAll = _speaksWith is null;
-        }
+        _peers.Update(record);
     }
-
-    /// <summary>The member that sent something; null if it is none. Under the lock.</summary>
-    private Peer? FindPeer(FormationMessage message) =>
-        _peers.TryGetValue(message.From, out Peer? peer) && peer.Node.Store == message.Store ? peer : null;
 
     /// <summary>What this node tells others of its folder. Under the lock.</summary>
     private byte[] EncodeTold() =>
@@ -382,8 +338,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// <summary>Under the lock.</summary>
     private byte[] Encode()
     {
-        var others = _peers.Values.Where(peer => _heard.ContainsKey(peer.Node.Store))
-            .ToDictionary(peer => peer.Node.Store, peer => _heard[peer.Node.Store].Life);
+        var others = _heard.Of(_peers).ToDictionary(other => other.Peer.Node.Store, other => other.Life);
         bool isNothing = _lives.Count == 0 && others.Count == 0 && _refusal is null;
         return isNothing ? _record!.Encode() : new FolderMemory(_lives, _refusal ?? "", others).Encode(_record!);
     }
@@ -392,35 +347,4 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         Send(to, new FolderAnswer(self, storage.StoreId, life, written, isOlder).Encode());
 
     private void Send(NodeName to, byte[] frame) => _ = network.SendAsync(to, frame).AsTask();
-
-    /// <summary>Another member, and what it knows of this node's folder.</summary>
-    private sealed class Peer(FormationNode node)
-    {
-        public FormationNode Node => node;
-
-        /// <summary>When it had first noted the present life; null: it has not.</summary>
-        public TimeSpan? NotedAt { get; set; }
-
-        public ulong NotedWritten { get; set; }
-
-        public TimeSpan TellAt { get; set; }
-
-        /// <summary>It runs version 0.1.0, which does not know messages about folders.</summary>
-        public bool IsEarlierProgram { get; set; }
-
-        public void TellAgain()
-        {
-            NotedWritten = 0;
-            TellAt = TimeSpan.Zero;
-            IsEarlierProgram = false;
-        }
-    }
-
-    /// <summary>The latest life of another node's folder.</summary>
-    private sealed class Heard
-    {
-        public FolderLife Life { get; set; }
-
-        public bool IsDurable { get; set; }
-    }
 }

@@ -5,8 +5,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>One life of a node's folder: from one opening to the next.</summary>
 /// <param name="Id">Random: a copy of the folder that is opened begins a life of its own.</param>
-/// <param name="Written">How much had been written to the folder: in its own history when the life began, elsewhere as
-/// far as was heard. See <see cref="INodeStorage.Written"/>.</param>
+/// <param name="Written">The folder's <see cref="INodeStorage.Written"/>. In its own history, it is the value when the
+/// life began. On other nodes, it is the latest value that was announced.</param>
 internal readonly record struct FolderLife(ulong Id, ulong Written);
 
 /// <summary>The lives of a node's folder, as the folder itself remembers them.</summary>
@@ -20,12 +20,12 @@ internal readonly record struct FolderHistory(IReadOnlyList<FolderLife> Lives, u
     public ulong Present => Lives[^1].Id;
 
     /// <summary>
-    /// Whether this folder has all that another node knows it had. An older copy has not: either it does not remember the
-    /// life, or less was written to it by the end of that life.
+    /// Whether this folder has everything that another node knows was written to it. An older copy either lacks that
+    /// life, or had less written by the end of it.
     /// </summary>
     public bool Remembers(FolderLife known)
     {
-        // What is said of the present life may be late, but nobody else is in it.
+        // An announcement of the current life may arrive late, but no copy of the folder shares that life.
         if (known.Id == Present) return true;
         for (int i = 0; i + 1 < Lives.Count; i++)
             if (Lives[i].Id == known.Id) return known.Written <= Lives[i + 1].Written;
@@ -36,8 +36,8 @@ internal readonly record struct FolderHistory(IReadOnlyList<FolderLife> Lives, u
     }
 }
 
-/// <summary>What a node keeps durably of the lives of folders.</summary>
-/// <param name="Own">Of its own folder, oldest first.</param>
+/// <summary>The lives of folders that a node stores durably.</summary>
+/// <param name="Own">The lives of the node's own folder, oldest first.</param>
 /// <param name="Refusal">Why this folder must not be used any more; empty if it may.</param>
 /// <param name="Others">The latest life of each other member's folder.</param>
 internal sealed record FolderMemory(
@@ -45,7 +45,9 @@ internal sealed record FolderMemory(
 {
     public static readonly FolderMemory None = new([], "", new Dictionary<StoreId, FolderLife>());
 
-    /// <summary>The formation record with what is remembered of folders; see <see cref="FormationRecord.Decode"/>.</summary>
+    /// <summary>
+    /// Encodes the formation record together with these lives; see <see cref="FormationRecord.Decode"/>.
+    /// </summary>
     public byte[] Encode(FormationRecord record)
     {
         using var bytes = new MemoryStream();
@@ -63,7 +65,7 @@ internal sealed record FolderMemory(
         return FormationNote.Attach(bytes.ToArray(), isBinding: Refusal.Length > 0, record.Encode());
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote; a record without a note remembers nothing.</summary>
+    /// <summary>Reads the output of <see cref="Encode"/>. A record without a note has no lives.</summary>
     /// <exception cref="FormationException">The bytes are not a formation record this program understands.</exception>
     public static (byte[] Record, FolderMemory Memory) Decode(byte[] bytes)
     {

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Has the replicas of groups compare their data now.</summary>
+/// <summary>Makes the replicas of groups compare their data now.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicaCheck
 {
@@ -35,7 +35,7 @@ public static class ReplicaCheck
             for (int polls = 0; ; polls++)
             {
                 var report = GroupComparison.Decode((await client.AskAsync(group, request, token)).Answers.Span);
-                // The time for the other replicas begins when the leader has read its own data.
+                // The time limit for the followers starts only when the leader has computed its own digest.
                 if (report.Missing.Count() == report.Descriptor.Replicas.Count) deadline = client.NextDeadline();
                 if (!report.ExpectsMore || client.Now >= deadline) return report;
                 request = new MaintenanceRequest(MaintenanceStep.Report, report.Index.Value);

@@ -32,7 +32,9 @@ internal sealed class RestoreSplits(KvClient client)
         await client.LookForRoutesAsync();
     }
 
-    /// <summary>Begins in the middle, because a group makes one split at a time.</summary>
+    /// <summary>
+    /// Splits in the middle first. A group makes one split at a time, but its halves can split in parallel.
+    /// </summary>
     private async Task SplitAsync(int start, int end, CancellationToken token)
     {
         if (start == end) return;

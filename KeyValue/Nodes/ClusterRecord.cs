@@ -1,12 +1,15 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a node's record of its cluster durable, and its links to the other nodes in line with it. Thread-safe.
+/// A node's knowledge of its cluster. It keeps the record of the members durable, and the links to them in line with
+/// that record. The ranges and the node's own removal are kept in memory only. Thread-safe.
 /// </summary>
-internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, Lock nodeLock)
+internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, INetwork network, Lock nodeLock)
 {
     private volatile FormationRecord? _record;
     private volatile NodeDirectory? _directory;
+    private volatile KnownRanges? _ranges;
+    private volatile bool _isDismissed;
 
     // The last write of the record is not known to be durable.
     private bool _isRecordInDoubt;
@@ -24,16 +27,30 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
     /// <summary>Null until the cluster has formed.</summary>
     public LivenessSender? LivenessSender { get; private set; }
 
+    public INetwork Network => network;
+
+    public KnownRanges Ranges => _ranges ?? throw NotFormed();
+
+    /// <summary>Whether this node was removed from the cluster.</summary>
+    public bool IsDismissed => _isDismissed;
+
+    /// <summary>Marks this node as removed; false if it already was.</summary>
+    public bool Dismiss() => !Interlocked.Exchange(ref _isDismissed, true);
+
+    /// <summary>Starts from the ranges that the cluster was formed with. The caller holds the lock.</summary>
+    public void BeginRanges(FormationRecord record, int level) =>
+        _ranges = new KnownRanges(new RangeMap(record.Groups) { Level = level });
+
     /// <summary>Takes the record that the node starts with. The caller holds the lock.</summary>
     public void Begin(FormationRecord record)
     {
         var directory = new NodeDirectory(record.Members);
         var self = new FormationNode(node.Name, node.Storage.StoreId);
-        Links = new PeerLinks(record.Cluster, self, node.Network, directory, node.Logger);
+        Links = new PeerLinks(record.Cluster, self, network, directory, node.Logger);
         UseRecord(record, directory);
     }
 
-    public InvalidOperationException NotFormed() => new($"{node.Name} is not part of a formed cluster yet.");
+    private InvalidOperationException NotFormed() => new($"{node.Name} is not part of a formed cluster yet.");
 
     /// <summary>Records the nodes, and where the meta group is. Durable on return.</summary>
     public async Task RecordNodesAsync(IReadOnlyList<FormationNode> nodes, GroupDescriptor? metaGroup)
@@ -107,7 +124,7 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
         _directory = directory;
         _record = record;
         LivenessSender ??= new LivenessSender(
-            record.Cluster, new FormationNode(node.Name, node.Storage.StoreId), node.Network, node.NextRandom(),
+            record.Cluster, new FormationNode(node.Name, node.Storage.StoreId), network, node.NextRandom(),
             node.ReplicaOptions.HeartbeatInterval);
         LivenessSender.Update(directory);
     }

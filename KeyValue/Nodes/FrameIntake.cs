@@ -60,15 +60,15 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
     /// <summary>Does nothing on a node without a controller.</summary>
     public void ReceiveControl(ReadOnlySpan<byte> frame, FormationRecord record)
     {
-        if (node.Meta is not { } meta) return;
+        if (node.Control is not { } control) return;
         FrameStatus status = ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message);
         if (status != FrameStatus.Ok || message is null) Refuse($"control frame: {status}");
-        else if (FindSender(header, record) is { } sender) meta.Take(sender, message);
+        else if (FindSender(header, record) is { } sender) control.Take(sender, message);
         // A dismissal would make an expelled node delete data that no other node may have.
         else if (node.Folders.TurnAwayIfExpelled(header.From)) return;
-        else if (IsForThis(header, record) && meta.FindRemoved(header.From) is { } removed)
-            meta.TakeFromRemoved(removed, message);
-        else if (!IsForThis(header, record) || !meta.TryTakeFromIntroduced(header.From, message))
+        else if (IsForThis(header, record) && control.FindRemoved(header.From) is { } removed)
+            control.TakeFromRemoved(removed, message);
+        else if (!IsForThis(header, record) || !control.TryTakeFromIntroduced(header.From, message))
             RefuseStranger("control frame", header);
     }
 
@@ -104,8 +104,8 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         {
             Interlocked.Increment(ref _late);
         }
-        // Only a leader's message creates a replica, or a candidate's in a group whose leader had no time to create
-        // them all. Any other sender has the wrong address.
+        // A leader's message creates a replica. So does a candidate's, if the leader had no time to create all
+        // replicas. Any other sender has the wrong address.
         else if (!MakesReplica(address.Group, message) || address.To < own?.Id || WasFormedElsewhere(record, address))
         {
             RefuseAddress(sender, address);

@@ -6,7 +6,8 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Decides which replicas belong on a node, and which open instance stands for each of them. Thread-safe.
 /// </summary>
-internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, ClusterRecord cluster, Lock nodeLock)
+internal sealed partial class OwnReplicas(
+    StoreNode node, StoreNodeOptions options, ClusterRecord cluster, Lock nodeLock)
 {
     private readonly INodeStorage _storage = node.Storage;
 
@@ -42,8 +43,6 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
             lock (nodeLock) return _open.All;
         }
     }
-
-    public int OpenCount => _open.Count;
 
     public Replica? FindOpen(GroupId group)
     {
@@ -287,27 +286,11 @@ internal sealed class OwnReplicas(StoreNode node, StoreNodeOptions options, Clus
         }
         if (fenced != replica) NoteAsleep(replica);
         // The host may use the same timer for the next instance, so stopping this one must not pause it.
-        else replica.SetTicking = null;
+        else replica.Silence.SetTicking = null;
         // Storage has already fenced the losing instance. Stop it too, to end its ticks and answer its waiting callers.
         fenced?.Stop(missedBase
             ? "it begins anew, with the base that its parent handed over"
             : "another instance of this replica was opened");
         return !missedBase;
-    }
-
-    /// <summary>A replica was opened, or fell asleep, or woke.</summary>
-    public void NoteAsleep(Replica replica)
-    {
-        // The opening and the first turn may both call this. With the lock, the host hears the newer state last.
-        lock (nodeLock)
-        {
-            if (replica.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);
-            else _open.UpdateAwake(replica);
-        }
-    }
-
-    public Replica[] TakeAwake(bool all)
-    {
-        lock (nodeLock) return all ? [.. _open.All.Where(replica => replica.StopReason is null)] : _open.Awake;
     }
 }

@@ -50,7 +50,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
             foreach (Revival revival in order.Revivals)
                 if (!await TryReviveAsync(revival, order)) return;
             if (order is { Revivals: [], Rows.Count: > 0 })
-                node.Meta!.Controller.Repair([.. order.Rows.Select(row => row.ToWrite())]);
+                node.Control!.Controller.Repair([.. order.Rows.Select(row => row.ToWrite())]);
         }
         catch (Exception failure)
         {
@@ -65,7 +65,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
 
     private NodeSurvey BeginSurvey()
     {
-        bool keepsOldFormats = node.Meta!.KnownLevel < FeatureLevel.Versions;
+        bool keepsOldFormats = node.Control!.KnownLevel < FeatureLevel.Versions;
         bool isLost = !node.CanRecover;
         string? stall = node.DescribeStall();
         lock (_lock)
@@ -85,7 +85,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
 
     private NodeSurvey Complete(NodeSurvey survey, List<ReplicaRemains> remains)
     {
-        NodeAgent agent = node.Meta!.Agent;
+        NodeAgent agent = node.Control!.Agent;
         FormationRecord record = node.Formation;
         GroupDescriptor[] known = [agent.Meta, .. node.Ranges.Groups, .. remains.Select(one => one.Copy.Descriptor)];
         ulong[] counters =

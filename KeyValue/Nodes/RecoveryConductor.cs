@@ -48,7 +48,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         {
             NodeSurvey survey = await agent.SurveyAsync();
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(survey, RecoveryJson.Default.NodeSurvey);
-            node.Meta!.Send(from, new RecoveryMessage(message.Call, IsSurvey: true, body));
+            node.Control!.Send(from, new RecoveryMessage(message.Call, IsSurvey: true, body));
         }
         else if (JsonSerializer.Deserialize(message.Body.Span, RecoveryJson.Default.RecoveryOrder) is { } order)
         {
@@ -81,7 +81,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         foreach (RecoveryOrder order in step.Orders)
         {
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(order, RecoveryJson.Default.RecoveryOrder);
-            node.Meta!.Send(order.Node, new RecoveryMessage(Call: 0, IsSurvey: false, body));
+            node.Control!.Send(order.Node, new RecoveryMessage(Call: 0, IsSurvey: false, body));
         }
         return step.Answer;
     }
@@ -114,7 +114,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         ulong call = node.NextRandom();
         var reply = new TaskCompletionSource<NodeSurvey?>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock) _calls.Add(call, reply);
-        node.Meta!.Send(name, new RecoveryMessage(call, IsSurvey: false, default));
+        node.Control!.Send(name, new RecoveryMessage(call, IsSurvey: false, default));
         NodeSurvey? survey = await Attempt.WithinAsync(reply.Task, null, SurveyLimit, options.Time);
         lock (_lock) _calls.Remove(call);
         return survey;

@@ -117,7 +117,7 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
         foreach (FormationNode other in node.Directory.Nodes)
         {
             if (other.Name != node.Name && node.Liveness.IsUpgraded(other.Name))
-                node.Meta?.Send(other.Name, new SpaceNotice(_state));
+                node.Control?.Send(other.Name, new SpaceNotice(_state));
         }
     }
 

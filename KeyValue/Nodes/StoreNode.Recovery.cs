@@ -25,7 +25,7 @@ public sealed partial class StoreNode
         ArgumentNullException.ThrowIfNull(request);
         if (!CanRecover) return GroupReply.Of(GroupReplyStatus.Unavailable);
         StopWaitingForOthers();
-        AdministrationAnswer answer = Meta is null
+        AdministrationAnswer answer = Control is null
             ? new AdministrationAnswer(AdministrationStatus.UnderWay, $"{Name} starts without the other nodes")
             : await Recovery.ServeAsync(request);
         return new GroupReply(GroupReplyStatus.Answered, AdministrationCodec.Encode(answer));

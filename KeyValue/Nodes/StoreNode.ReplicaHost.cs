@@ -8,6 +8,8 @@ public sealed partial class StoreNode : IReplicaHost
 {
     TimeSpan IReplicaHost.Now => Now;
 
+    TimeProvider IReplicaHost.Time => _options.Time;
+
     ReplicaOptions IReplicaHost.ReplicaOptions => ReplicaOptions;
 
     ILogger IReplicaHost.Logger => Logger;
@@ -24,9 +26,9 @@ public sealed partial class StoreNode : IReplicaHost
 
     double IReplicaHost.SplitOperationsPerSecond => SplitOperationsPerSecond;
 
-    bool IReplicaHost.HasLongLogs => HasLongLogs;
+    bool IReplicaHost.HasLongLogs => _replicas.HasLongLogs;
 
-    long IReplicaHost.LogBytesShare => LogBytesShare;
+    long IReplicaHost.LogBytesShare => _replicas.LogBytesShare;
 
     bool IReplicaHost.SchedulesSnapshots => Space.SchedulesSnapshots;
 
@@ -44,7 +46,7 @@ public sealed partial class StoreNode : IReplicaHost
         AdministerAsync(asked, request);
 
     Task IReplicaHost.ResolveAsync(OpenTransaction[] overdue, StoreLimits limits) =>
-        Meta?.ResolveAsync(overdue, limits) ?? Task.CompletedTask;
+        Control?.ResolveAsync(overdue, limits) ?? Task.CompletedTask;
 
     OwnReplica? IReplicaHost.FindOwn(GroupId group) => FindOwn(group);
 
@@ -52,11 +54,11 @@ public sealed partial class StoreNode : IReplicaHost
 
     void IReplicaHost.LearnLevel(int level) => LearnLevel(level);
 
-    void IReplicaHost.NoteLogBytes(long change) => NoteLogBytes(change);
+    void IReplicaHost.NoteLogBytes(long change) => _replicas.NoteLogBytes(change);
 
     void IReplicaHost.NoteAsleep(Replica replica) => _replicas.NoteAsleep(replica);
 
-    void IReplicaHost.SetAlarm(Replica replica, TimeSpan? time) => _alarms.Set(replica, time);
+    void IReplicaHost.SetAlarm(Replica replica, TimeSpan? time) => _replicas.SetAlarm(replica, time);
 
     void IReplicaHost.NoteGroupChanged() => NoteGroupChanged();
 

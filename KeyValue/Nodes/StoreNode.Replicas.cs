@@ -4,12 +4,13 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>The replicas that belong on this node: how they come, are opened, and go.</content>
+/// <content>Creates, opens and removes the replicas that belong on this node.</content>
 public sealed partial class StoreNode
 {
-    /// <summary>The groups with a replica on this node at present: each should be open.
-    /// <see cref="StoreNodeOptions.ReplicaWanted"/> hears of new ones. Empty until <see cref="Formed"/>
-    /// completed.</summary>
+    /// <summary>
+    /// The groups whose replicas the host should open on this node; empty until <see cref="Formed"/> completes.
+    /// <see cref="StoreNodeOptions.ReplicaWanted"/> is called for each new one.
+    /// </summary>
     public IReadOnlyList<GroupId> OwnGroups => Folders.Refusal is null ? _replicas.Groups : [];
 
     /// <summary>The open replicas, including those that have stopped.</summary>
@@ -38,9 +39,9 @@ public sealed partial class StoreNode
         {
             OwnReplica own = FindOwn(group) ?? throw new ReplicaRefusedException($"{Name} has no replica of {group}.");
             Replica replica = await _replicas.OpenAsync(own, scheduler);
-            replica.SetTicking = setTicking;
+            replica.Silence.SetTicking = setTicking;
             bool isAdopted = Adopt(replica);
-            // It may have been opened while the others were being stopped.
+            // The replica may have opened while the node was stopping all others.
             if (Folders.Refusal is { } refusal)
             {
                 replica.Stop(refusal);

@@ -17,32 +17,20 @@ public sealed partial class StoreNode : IAsyncDisposable
     private readonly ClusterFormation _formation;
     private readonly long _startTimestamp;
 
-    // Shared with the cluster record and the replicas, so that both begin in one step when the cluster has formed.
+    // The cluster record and the replicas share this lock, so that they are initialized atomically after formation.
     private readonly Lock _lock = new();
     private readonly FrameIntake _intake;
     private readonly OwnershipCheck _ownership;
     private readonly ClusterRecord _cluster;
     private readonly OwnReplicas _replicas;
-    private volatile KnownRanges? _ranges;
+    private readonly SharedRandom _random;
     private volatile NodeControl? _control;
     private StoreMetrics? _metrics;
-
-    private readonly SharedRandom _random;
-    private long _logBytes;
-
-    private volatile bool _isDismissed;
-
-    // Replicas that are silent until some time.
-    private readonly Alarms _alarms = new();
-
-    // The disk was stalled or had failed at the last tick. Even silent replicas must learn when that starts and ends.
-    private bool _wasTroubled;
 
     private StoreNode(StoreNodeOptions options, FormationPlan plan, INodeStorage storage, INetwork network)
     {
         _options = options;
         Storage = storage;
-        Network = network;
         SnapshotPace = new SnapshotPace(options.Replica.SnapshotBytesPerSecond);
         _random = new SharedRandom(options.Seed);
         _startTimestamp = options.Time.GetTimestamp();
@@ -51,7 +39,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         Folders.Refused += StopReplicas;
         _formation = new ClusterFormation(options.Name, plan, options.Joins, options.JoinsIfFormed, storage,
             network, _random.NextGuid, WasReplaced, Folders, options.Logger);
-        _cluster = new ClusterRecord(this, _formation, _lock);
+        _cluster = new ClusterRecord(this, _formation, network, _lock);
         _replicas = new OwnReplicas(this, options, _cluster, _lock);
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
@@ -93,25 +81,25 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     /// <summary>Which group owns which keys, as far as this node has heard. Valid once <see cref="Formed"/>
     /// completed.</summary>
-    public RangeMap Ranges => KnownRanges.Current;
+    public RangeMap Ranges => _cluster.Ranges.Current;
 
-    private KnownRanges KnownRanges => _ranges ?? throw _cluster.NotFormed();
-
-    /// <summary>Frames and messages refused because they were damaged, foreign or for nobody here.</summary>
+    /// <summary>
+    /// How many frames and messages were damaged, came from another cluster, or had no recipient here.
+    /// </summary>
     public long RefusedMessages => _intake.Refused + Replicas.Sum(r => r.RefusedMessages);
 
     /// <summary>Messages its replicas sent to other nodes so far.</summary>
     public long SentMessages => _cluster.Links?.Appended ?? 0;
 
-    /// <summary>What its replicas have done.</summary>
+    /// <summary>Counts the work of this node's replicas.</summary>
     internal StoreCounters Counters { get; } = new();
 
-    internal INetwork Network { get; }
+    internal INetwork Network => _cluster.Network;
 
     /// <summary>Keeps older copies of nodes' folders out of the cluster.</summary>
     internal FolderGuard Folders { get; }
 
-    /// <summary>Which other nodes live.</summary>
+    /// <summary>Which other nodes are alive.</summary>
     internal NodeLiveness Liveness { get; }
 
     internal SnapshotPace SnapshotPace { get; }
@@ -127,10 +115,10 @@ public sealed partial class StoreNode : IAsyncDisposable
         _options.Controller?.Placement.SplitOperationsPerSecond ?? double.PositiveInfinity;
 
     /// <summary>Whether this node was removed from the cluster.</summary>
-    internal bool IsDismissed => _isDismissed;
+    internal bool IsDismissed => _cluster.IsDismissed;
 
     /// <summary>Marks this node as removed; false if it already was.</summary>
-    internal bool Dismiss() => !Interlocked.Exchange(ref _isDismissed, true);
+    internal bool Dismiss() => _cluster.Dismiss();
 
     internal FaultPoints Faults => _options.Faults;
 
@@ -207,9 +195,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit;
         _control?.Tick(now);
         if (!hasFailed) Space.Tick(now);
-        foreach (Replica replica in _replicas.TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
-        foreach (Replica replica in _alarms.Due(now)) replica.Tick();
-        _wasTroubled = isTroubled;
+        _replicas.Tick(now, isTroubled);
     }
 
     /// <summary>Takes a frame from the network; the buffer may be reused on return. Damaged and foreign frames are
@@ -241,20 +227,19 @@ public sealed partial class StoreNode : IAsyncDisposable
     {
         // An empty replica does not know its range yet, and the meta group has none.
         if (!descriptor.IsUnknown && descriptor.Group != GroupId.Meta)
-            KnownRanges.Update(ranges => ranges.With(descriptor));
+            _cluster.Ranges.Update(ranges => ranges.With(descriptor));
     }
 
-    /// <summary>Takes note of the cluster's <see cref="FeatureLevel"/>; a lower one than what is known changes
-    /// nothing.</summary>
+    /// <summary>Records the cluster's <see cref="FeatureLevel"/>, unless a higher one is known.</summary>
     internal void LearnLevel(int level)
     {
-        if (!KnownRanges.Update(ranges => ranges.WithLevel(level))) return;
+        if (!_cluster.Ranges.Update(ranges => ranges.WithLevel(level))) return;
         // A silent leader would not notice the new level otherwise.
         foreach (Replica replica in Replicas) replica.Post(LevelInput.Instance);
     }
 
     /// <summary>Completes when <see cref="Ranges"/> is no longer <paramref name="seen"/>.</summary>
-    public Task WaitForRangesAsync(RangeMap seen) => KnownRanges.WaitForChangeAsync(seen);
+    public Task WaitForRangesAsync(RangeMap seen) => _cluster.Ranges.WaitForChangeAsync(seen);
 
     /// <summary>Reports to the controller sooner than usual. A host that waits for the cluster's level calls
     /// it.</summary>
@@ -308,15 +293,6 @@ public sealed partial class StoreNode : IAsyncDisposable
         await Storage.DisposeAsync();
     }
 
-    /// <summary>Whether all replicas here together keep more of their logs in memory than
-    /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
-    internal bool HasLongLogs => Interlocked.Read(ref _logBytes) > _options.Replica.NodeLogBytes;
-
-    /// <summary>Each replica's share of that limit.</summary>
-    internal long LogBytesShare => _options.Replica.NodeLogBytes / Math.Max(1, _replicas.OpenCount);
-
-    internal void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
-
     internal void Send(NodeName to, in MessageAddress address, RaftMessage message)
     {
         if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message);
@@ -327,7 +303,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>
     /// This node's controller and agent; null if the controller is off or the cluster has not formed.
     /// </summary>
-    internal NodeControl? Meta => _control;
+    internal NodeControl? Control => _control;
 
     /// <summary>
     /// The meta group as this node knows it; null if the controller is off or the cluster has not formed.
@@ -337,9 +313,11 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>A group's limits. The meta group has its own.</summary>
     internal StoreLimits LimitsOf(GroupId group) => group == GroupId.Meta ? MetaGroup.Limits : Formation.Limits;
 
-    /// <summary>Serves an administrator, if this replica's node controls the cluster; else tells whom to ask.</summary>
-    internal Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request) => _control is { } meta
-        ? meta.AdministerAsync(asked, request)
+    /// <summary>
+    /// Serves an administrator if this node controls the cluster. Otherwise the reply names the node to ask.
+    /// </summary>
+    internal Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request) => _control is { } control
+        ? control.AdministerAsync(asked, request)
         : Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
 
     /// <summary>Called when a replica here gains or loses leadership, or its members or range change.</summary>
@@ -359,7 +337,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         {
             // Without a controller nobody collects the nodes' levels, but then one program has set up all nodes.
             int level = _options.Controller is null ? _options.KnownLevel : -1;
-            _ranges = new KnownRanges(new RangeMap(record.Groups) { Level = level });
+            _cluster.BeginRanges(record, level);
             _replicas.FindOwnReplicas(record);
             _cluster.Begin(record);
             if (_options.Controller is { } controller)

@@ -56,14 +56,13 @@ public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
 
     public double OperationsPerSecond { get; init; }
 
-    /// <summary>A key that halves its recent requests; null if there is none.</summary>
+    /// <summary>A key that divides the group's recent requests in half; null if there is none.</summary>
     public byte[]? LoadSplitKey { get; init; }
 
-    /// <summary>What its leader knows of its followers; a replica that is missing here is taken as new.</summary>
+    /// <summary>The followers as the leader sees them. A replica that is not listed counts as new.</summary>
     public IReadOnlyList<ModelMember> Members { get; init; } = [];
 
-    /// <summary>The move of one of its replicas that was decided and is not finished; null if there is
-    /// none.</summary>
+    /// <summary>The unfinished move of one of the group's replicas; null if there is none.</summary>
     public PlannedMove? Move { get; init; }
 
     /// <summary>Whether the group is in an unfinished merge, which blocks all other changes to it.</summary>

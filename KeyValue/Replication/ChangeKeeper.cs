@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps the group's latest changes while it is watched, and answers watchers. All replicas keep the changes, so that
-/// watchers can go on at once with a new leader. The leader asks them to by marks in the log. Belongs to the replica's
-/// turn.
+/// Keeps the group's latest changes while it is watched, and answers watchers. The leader writes marks into the log
+/// that make all replicas keep the changes, so watchers can continue at once with a new leader. Belongs to the
+/// replica's turn.
 /// </summary>
 internal sealed class ChangeKeeper
 {
@@ -18,11 +18,13 @@ internal sealed class ChangeKeeper
     private const long MostBytes = 16 << 20;
     private const long MostUnaskedBytes = 1 << 20;
 
-    /// <summary>Below the time limit of an attempt to reach a group.</summary>
+    /// <summary>
+    /// How long a request waits for changes. It is less than the caller's time limit for one attempt.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MarkPatience = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>An entry that changes nothing, as every version of this program reads it.</summary>
+    /// <summary>The mark is an entry that changes nothing in any version of this program.</summary>
     private static readonly byte[] Mark = MakeMark();
 
     private readonly Replica _replica;
@@ -41,7 +43,7 @@ internal sealed class ChangeKeeper
     public ChangeKeeper(Replica replica)
     {
         _replica = replica;
-        // A replica that applies its log from the start will see every mark. Another one may have missed the last.
+        // A replica that starts from a snapshot may have missed the last mark.
         if (replica.State.LastApplied.Index > LogIndex.Zero) Restart(null);
     }
 
@@ -73,7 +75,7 @@ internal sealed class ChangeKeeper
         }
         if (effects.MergeStep == OperationKind.TakeOver && _replica.State.TakenOver is { } taken)
         {
-            // The watchers of the other group come here now.
+            // After the merge, the source group's watchers ask this group.
             _ring ??= new ChangeRing(taken.OwnVersion);
             _ring.TakeOver(taken.Start, taken.End, taken.Version);
             _sinceMark = 0;
@@ -139,8 +141,10 @@ internal sealed class ChangeKeeper
         _waiting.RemoveRange(0, overdue);
     }
 
-    /// <summary>Answers all waiting watchers, because this replica no longer leads or has stopped. They learn how far
-    /// they have come: after a merge, that proves to the other group that they missed nothing.</summary>
+    /// <summary>
+    /// Answers all waiting watchers, because this replica no longer leads or has stopped. Each answer has the version
+    /// that the watcher has reached. After a merge, that proves to the target group that the watcher missed nothing.
+    /// </summary>
     public void Abandon()
     {
         foreach (Waiting waiting in _waiting) Answer(waiting.Request, new WatchReply(waiting.Watch.After, []));

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Moves the group's own time, by which sessions and rows expire. Only the leader moves it, by entries of the log and
-/// by what its own clock measured since it began to lead. Belongs to the replica's turn.
+/// Advances the group's time, by which sessions and rows expire. The leader measures the time since its election on its
+/// own clock, and writes the result into the log. Belongs to the replica's turn.
 /// </summary>
 internal sealed class GroupClock(Replica replica)
 {
@@ -64,7 +64,7 @@ internal sealed class GroupClock(Replica replica)
             : replica.Now;
     }
 
-    /// <summary>Another leadership began: what was measured before does not count.</summary>
+    /// <summary>Forgets the earlier measurement when a new leadership begins.</summary>
     public void Restart() => _start = null;
 
     /// <summary>
@@ -77,8 +77,8 @@ internal sealed class GroupClock(Replica replica)
         bool hasDeadlines = HasDeadlines;
         if (replica.Core.Role != Role.Leader || (!hasDeadlines && (state.SessionCount == 0 || state.IsFrozen)))
         {
-            // Time without sessions does not count: otherwise the next session would begin with an age. Neither does
-            // the time of a frozen group. Rows grow older all the same.
+            // The clock stops without sessions, or the next session would start out old. It also stops in a frozen
+            // group. It never stops while rows have deadlines.
             _start = null;
             return;
         }
@@ -111,7 +111,7 @@ internal sealed class GroupClock(Replica replica)
         long time = replica.State.GroupTimeMilliseconds;
         if (Applied is { } known)
         {
-            // A new leader goes on from what it measured as a follower, not from when it could apply the rest.
+            // A new leader keeps the measurement that it made as a follower. Its last entries were applied late.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
             if (known.GroupTimeMilliseconds == time || isStarting) return;
         }

@@ -104,7 +104,7 @@ internal sealed class GroupMembers(Replica replica)
             _leaving ??= $"configuration {descriptor.ConfigVersion} is without it";
         _checked = descriptor;
         // Replicas that were split off here need this log until they have snapshots of their own.
-        if (_leaving is { } why && !replica.SplitOffReplicas.NeedThisLog()) replica.Leave(why);
+        if (_leaving is { } why && !replica.Snapshots.SplitOff.NeedThisLog()) replica.Leave(why);
     }
 
     /// <summary>

@@ -31,7 +31,7 @@ internal interface IReplicaHost
     /// <summary>Whether this node was removed from the cluster.</summary>
     bool IsDismissed { get; }
 
-    /// <summary>A group with more operations per second is one that the controller may split for its load.</summary>
+    /// <summary>The load above which the controller may split a group.</summary>
     double SplitOperationsPerSecond { get; }
 
     /// <summary>Whether all replicas of the node together keep more of their logs in memory than

@@ -6,7 +6,9 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MergeStatus
 {
-    /// <summary>It is done, now or before: <see cref="MergeAnswer.State"/> says with what result.</summary>
+    /// <summary>
+    /// The step is done, by this call or an earlier one. <see cref="MergeAnswer.State"/> has the result.
+    /// </summary>
     Done,
 
     /// <summary>The replica does not lead, or has stopped; nothing happened.</summary>

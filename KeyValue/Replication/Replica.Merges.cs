@@ -25,7 +25,7 @@ public sealed partial class Replica
     {
         FrozenContent? frozen = await AskAsync<FrozenContent>(replica =>
         {
-            replica._silence.NoteAsked();
+            replica.Silence.NoteAsked();
             bool isFrozen = replica.Core.Role == Role.Leader && replica.State.Merges.Frozen?.Merge == merge;
             return isFrozen ? new FrozenContent(replica.State.Snapshot()) : null;
         });

@@ -7,12 +7,12 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class Replica
 {
     /// <summary>Whether this replica leads, has its state, and has a disk that answers.</summary>
-    internal bool CanPropose => Core.Role == Role.Leader && _stall is null && !AwaitsBase;
+    internal bool CanPropose => Core.Role == Role.Leader && !IsStalled && !AwaitsBase;
 
-    internal bool IsStalled => _stall is not null;
+    internal bool IsStalled => _storageWatch.Stall is not null;
 
     /// <summary>Keeps the group from falling silent for a while, as any request does.</summary>
-    internal void KeepAwake() => _silence.NoteAsked();
+    internal void KeepAwake() => Silence.NoteAsked();
 
     internal void OnRequest(RequestInput request) => _requests.OnRequest(request);
 
@@ -26,14 +26,14 @@ public sealed partial class Replica
     /// </summary>
     internal void SendElsewhere(RequestInput request)
     {
-        GroupReplyStatus status = _stall is null ? GroupReplyStatus.NotLeader : GroupReplyStatus.Busy;
-        Answer(request, GroupReply.Of(status, Core.Leader == Id ? null : LeaderNode, _stall));
+        GroupReplyStatus status = IsStalled ? GroupReplyStatus.Busy : GroupReplyStatus.NotLeader;
+        Answer(request, GroupReply.Of(status, Core.Leader == Id ? null : LeaderNode, _storageWatch.Stall));
     }
 
     /// <summary>Serves a request by <see cref="ServeRead"/> after a read round.</summary>
     internal void ReadLater(RequestInput request)
     {
-        _silence.NoteAsked();
+        Silence.NoteAsked();
         _requests.Reads.Add(request);
     }
 

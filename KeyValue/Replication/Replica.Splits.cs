@@ -35,6 +35,6 @@ public sealed partial class Replica
         _report.ForgetKeys();
         _report.MeasureAnew();
         splitOff.Changes = _changes.CopyRing();
-        SplitOffReplicas.Add(splitOff);
+        Snapshots.SplitOff.Add(splitOff);
     }
 }

@@ -11,9 +11,6 @@ public sealed partial class Replica
 
     private Leadership _lastSeen;
 
-    // What is wrong with the disk; null while it answers in time.
-    private string? _stall;
-
     private Leadership SeenNow => new(Core.Role, Core.Term, Core.Leader);
 
     /// <summary>The node of the leader that the core knows; null if unknown.</summary>
@@ -23,8 +20,8 @@ public sealed partial class Replica
     /// Whether no request waits, no transaction is open, and no snapshot is under way or still needed, here or in a
     /// split-off replica.
     /// </summary>
-    private bool IsIdle => _requests.IsIdle && Snapshots.IsIdle && _stall is null
-        && !SplitOffReplicas.NeedThisLog() && !AwaitsBase && State.Transactions.IsEmpty && Maintenance.Digests.IsIdle;
+    private bool IsIdle => _requests.IsIdle && Snapshots.IsIdle && !IsStalled
+        && !AwaitsBase && State.Transactions.IsEmpty && Maintenance.Digests.IsIdle;
 
     internal void RunTurn()
     {
@@ -41,14 +38,14 @@ public sealed partial class Replica
                 DrainCore();
             }
         }
-        // Whatever went wrong, this replica must not go on: it stops, says so, and the node's other replicas live.
+        // Any failure stops this replica and is logged. The node's other replicas keep running.
 #pragma warning disable CA1031
         catch (Exception failure)
 #pragma warning restore CA1031
         {
             Halt(failure.Message, failed: true, failure);
         }
-        // What a stopped replica still had in its inbox was not proposed.
+        // If the replica has stopped, the remaining inputs were not proposed.
         for (; done < inputs.Count; done++) inputs[done].Abandon(this);
         inputs.Clear();
         ReplicaSummary before = _summary;
@@ -58,15 +55,15 @@ public sealed partial class Replica
         Level.TellNode();
         _report.Update();
         Snapshots.Taking.NoteLogBytes();
-        _clock.NoteApplied();
-        _silence.Update();
+        _duties.Clock.NoteApplied();
+        Silence.Update();
         _inbox.EndTurn();
     }
 
     internal void OnMessage(ReplicaId from, NodeName sender, RaftMessage message)
     {
         if (!_members.TakesFrom(from, sender, message) || AwaitsBase || Snapshots.TryHandle(from, message)) return;
-        if (message is ReadIndexRequest) _silence.NoteAsked();
+        if (message is ReadIndexRequest) Silence.NoteAsked();
         if (message is ReplicaDigest digest) Maintenance.Digests.OnDigest(from, digest);
         else Core.Step(from, message, Now);
     }
@@ -82,25 +79,20 @@ public sealed partial class Replica
     internal void OnTick()
     {
         if (AwaitsBase) return;
-        WatchDisk();
+        _storageWatch.Tick();
         Core.Tick(Now);
         Snapshots.Tick();
         _members.Tick();
         _campaigns.Tick(Core, Now);
         _changes.Tick();
         Maintenance.Digests.Tick();
-        if (Core.IsSilent && _expiry.NeedsWaking) Core.Wake(Now);
-        if (Core.IsSilent) return;
-        _clock.Advance();
-        Level.Raise();
-        _expiry.Propose();
-        _overdue.Tick();
-        _silence.OfferSilence();
+        _duties.Tick();
+        Silence.OfferSilence();
     }
 
     internal TransferStatus OnTransfer(NodeName target)
     {
-        _silence.NoteAsked();
+        Silence.NoteAsked();
         if (Core.Role != Role.Leader) return TransferStatus.NotLeader;
         if (_members.VoterOn(target) is not { } replica) return TransferStatus.UnknownTarget;
         if (replica == Id) return TransferStatus.LeadsAlready;
@@ -113,7 +105,7 @@ public sealed partial class Replica
     {
         // A leader that was silent is ready only when its members have answered it, so it must still be awake when it
         // is asked again.
-        _silence.NoteAsked(4 * Options.ElectionTimeout);
+        Silence.NoteAsked(4 * Options.ElectionTimeout);
         return Core.ChangeMembership(change, Now);
     }
 
@@ -131,15 +123,6 @@ public sealed partial class Replica
 
     private NodeName? NodeOf(ReplicaId replica) => _members.NodeOf(replica);
 
-    /// <summary>A leader whose disk hangs still sends heartbeats and would hold up its group: it steps down.</summary>
-    private void WatchDisk()
-    {
-        string? stall = Host.DescribeStall();
-        if (stall is not null && _stall is null) ReplicaLog.Stalled(Logger, Host.Name, Group, Id, stall);
-        _stall = stall;
-        if (stall is not null && Core.Role == Role.Leader) Core.StepDown(Now);
-    }
-
     private void DrainCore()
     {
         bool worked = !AwaitsBase;
@@ -151,8 +134,8 @@ public sealed partial class Replica
             NoteRole();
             worked |= ApplyCommitted();
         }
-        _confirmation.Ask();
-        SplitOffReplicas.Start();
+        _storageWatch.Ask();
+        Snapshots.SplitOff.Start();
         _requests.Reads.Serve();
         _changes.TellNews();
         Host.FlushLinks();
@@ -184,13 +167,13 @@ public sealed partial class Replica
         bool mustConfirm = Host.Storage.NeedsConfirming && !Faults.Has(FaultPoint.RoundConfirmedByTheReplaced);
         foreach (OutboundMessage outbound in ready.Messages)
         {
-            if (mustConfirm && outbound.Message is HeartbeatReply) _confirmation.HoldReply(outbound);
+            if (mustConfirm && outbound.Message is HeartbeatReply) _storageWatch.HoldReply(outbound);
             else Send(outbound.To, outbound.Message);
         }
         foreach (ReadReady read in ready.ReadsReady) _requests.Reads.OnIndex(read);
         foreach (ulong read in ready.ReadsFailed) _requests.Reads.OnFailed(read);
         foreach (ReplicaId follower in ready.SnapshotsToSend) Snapshots.Sender.Start(follower);
-        if (round != 0 && mustConfirm) _confirmation.HoldRound(round);
+        if (round != 0 && mustConfirm) _storageWatch.HoldRound(round);
         else if (round != 0) Core.ConfirmRound(round, Now);
     }
 
@@ -204,7 +187,7 @@ public sealed partial class Replica
             _requests.ApplyEntry(entry);
         }
         Core.Applied(entries.Span[^1].Index);
-        _expiry.GoOn();
+        _duties.Expiry.GoOn();
         return true;
     }
 
@@ -222,11 +205,11 @@ public sealed partial class Replica
             Snapshots.Sender.Stop();
             _changes.Abandon();
         }
-        // Only now: applying may have changed it once more.
+        // Read the role again, because applying may have changed it.
         Leadership now = SeenNow;
-        if (now.Role == Role.Leader) _clock.Restart();
+        if (now.Role == Role.Leader) _duties.Clock.Restart();
         _counters.CountElection(_lastSeen, now);
-        _silence.NoteAsked();
+        Silence.NoteAsked();
         _lastSeen = now;
         ReplicaLog.RoleChanged(Logger, Host.Name, Group, Id, now.Role, now.Term, Core.LastEntry.Index, now.Leader);
     }

@@ -19,15 +19,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 {
     private readonly ReplicaInbox _inbox;
     private readonly RequestServer _requests;
-    private readonly GroupClock _clock;
-    private readonly RowExpiry _expiry;
-    private readonly OverdueTransactions _overdue;
+    private readonly LeaderDuties _duties;
     private readonly ChangeKeeper _changes;
     private readonly GroupMembers _members;
-    private readonly StorageConfirmation _confirmation;
+    private readonly StorageWatch _storageWatch;
     private readonly FirstCampaigns _campaigns = new();
     private readonly LeaderReport _report;
-    private readonly SilenceKeeper _silence;
     private readonly TurnCounters _counters;
     private readonly StopSignal _stop = new();
     private volatile ReplicaSummary _summary;
@@ -41,19 +38,15 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         Core = core;
         State = state;
         _inbox = new ReplicaInbox(this, scheduler, Options);
-        _clock = new GroupClock(this);
-        _expiry = new RowExpiry(this, _clock);
-        _overdue = new OverdueTransactions(this);
+        _duties = new LeaderDuties(this);
         _changes = new ChangeKeeper(this);
         _members = new GroupMembers(this);
-        _confirmation = new StorageConfirmation(this);
+        _storageWatch = new StorageWatch(this);
         Snapshots = new ReplicaSnapshots(this, scheduler, isSplitOff);
-        SplitOffReplicas = new SplitOffReplicas(this);
         _report = new LeaderReport(this);
-        _silence = new SilenceKeeper(this, _expiry, _changes);
+        Silence = new SilenceKeeper(this, _duties.Expiry, _changes);
         _counters = new TurnCounters(host.Counters);
-        _requests = new RequestServer(this, _inbox, _clock, _changes, _report, _counters);
-        Level = new GroupLevel(this);
+        _requests = new RequestServer(this, _inbox, _duties.Clock, _changes, _report, _counters);
         Maintenance = new ReplicaMaintenance(this);
         _lastSeen = SeenNow;
         _summary = Summarize();
@@ -69,17 +62,17 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     internal IReplicaStorage Storage { get; }
 
-    /// <summary>For the replica's turn, and for checks while no turn runs.</summary>
+    /// <summary>Only the turn may use this, or a test while no turn runs.</summary>
     internal RaftNode Core { get; }
 
-    /// <summary>For the replica's turn, and for checks while no turn runs.</summary>
+    /// <summary>Only the turn may use this, or a test while no turn runs.</summary>
     internal GroupState State { get; private set; }
 
     internal ReplicaSnapshots Snapshots { get; }
 
-    internal SplitOffReplicas SplitOffReplicas { get; }
+    internal SilenceKeeper Silence { get; }
 
-    internal GroupLevel Level { get; }
+    internal GroupLevel Level => _duties.Level;
 
     internal ReplicaMaintenance Maintenance { get; }
 
@@ -97,14 +90,15 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>Identifies this opening of the replica's storage. A later opening has a higher number.</summary>
     public ulong Incarnation => Storage.Incarnation;
 
-    /// <summary>Why it stopped for good; null while it works.</summary>
+    /// <summary>Why the replica stopped for good; null while it works.</summary>
     public string? StopReason => _stop.Reason;
 
-    /// <summary>Completes when it has stopped for good.</summary>
+    /// <summary>Completes when the replica has stopped for good.</summary>
     public Task Stopped => _stop.Completed;
 
-    /// <summary>The range and replicas it believes its group to have; none while it waits for its first
-    /// snapshot.</summary>
+    /// <summary>
+    /// The group's range and members as this replica knows them; unknown while it waits for its first snapshot.
+    /// </summary>
     public GroupDescriptor Descriptor => _summary.Descriptor;
 
     /// <summary>Estimated heap bytes of its keys and values.</summary>
@@ -119,7 +113,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>Whether the replica has neither a state nor acknowledged entries that wait for one.</summary>
     internal bool HoldsNothing => Descriptor.IsUnknown && !AwaitsBase;
 
-    /// <summary>Messages that its core refused, or whose sender was on another node than it said.</summary>
+    /// <summary>How many messages the core refused, or came from a node that does not hold their sender.</summary>
     public long RefusedMessages => _summary.RefusedMessages;
 
     /// <summary>Messages dropped because they came faster than its turns could take them.</summary>
@@ -128,16 +122,13 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>The node that this replica believes is the leader; null if unknown.</summary>
     public NodeName? Leader => _summary.Leader;
 
-    /// <summary>Why no snapshot, its own or the leader's, can be written at present; null if the last one
-    /// could.</summary>
+    /// <summary>
+    /// Why the last snapshot, taken here or sent by the leader, could not be written; null if it was written.
+    /// </summary>
     public string? SnapshotProblem => Snapshots.Problem;
 
-    /// <summary>Whether it is silent or has stopped: then it needs no ticks.</summary>
-    public bool IsAsleep => _silence.IsAsleep;
-
-    /// <summary>Tells the host when this replica begins to need ticks, and when it needs none any more. Null: its node
-    /// ticks it.</summary>
-    internal Action<bool>? SetTicking { get; set; }
+    /// <summary>Whether the replica is silent or has stopped, and so needs no ticks.</summary>
+    public bool IsAsleep => Silence.IsAsleep;
 
     /// <summary>
     /// A recent report on the group; null unless this replica leads and has applied an entry of its own term.
@@ -180,7 +171,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     public Task<GroupReply> ExecuteAsync(GroupRequest request)
     {
         if (request.Kind == RequestKind.Administer) return Host.AdministerAsync(this, request);
-        // What this replica holds may be old, and nobody will bring it up to date.
+        // A removed node gets no more updates, so its data may be old.
         if (Host.IsDismissed && Report is null) return Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
         return request.Kind is RequestKind.Write or RequestKind.Restore && Host.WhyNoSpace(Descriptor) is { } reason
             ? WriteWithoutSpaceAsync(request, reason) : EnqueueAsync(request, isOwn: false);
@@ -212,8 +203,8 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     }
 
     /// <summary>
-    /// A checksum of all the state and the entry it covers: replicas that applied the same entries have the same. Reads
-    /// everything within one turn, so it is for checks, not for everyday use. Null if the replica stopped.
+    /// Computes a checksum of the whole state; null if the replica has stopped. Replicas that applied the same entries
+    /// have the same checksum. This reads everything in one turn, so use it only for checks.
     /// </summary>
     public Task<StateDigest?> DigestAsync() => AskAsync<StateDigest>(static replica =>
         new StateDigest(replica.State.LastApplied, replica.State.Snapshot().Digest()));
@@ -255,7 +246,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// changes.</summary>
     public void Stop(string reason) => Post(new ContinuationInput(replica => replica.Halt(reason, failed: false)));
 
-    /// <summary>The group goes on without it: it leaves as soon as no other replica here needs its log.</summary>
+    /// <summary>Makes a removed replica leave as soon as no other replica on this node needs its log.</summary>
     internal void LeaveFor(string why)
     {
         // Nobody needs the log of a replica that failed.

@@ -14,11 +14,15 @@ internal sealed class ReplicaSnapshots(Replica replica, TaskScheduler scheduler,
 
     public SnapshotReceiver Receiver { get; } = new(replica);
 
+    /// <summary>The split-off replicas whose first snapshots this replica's snapshots must wait for.</summary>
+    public SplitOffReplicas SplitOff { get; } = new(replica);
+
     public string? Problem => Taking.Problem ?? Receiver.Problem;
 
-    /// <summary>Whether no snapshot is under way or still needed.</summary>
+    /// <summary>Whether no snapshot is under way or still needed, here or in a split-off replica.</summary>
     public bool IsIdle =>
-        Sender.IsIdle && Receiver.IsIdle && !Taking.IsUnderWay && Problem is null && !Taking.IsSplitOff;
+        Sender.IsIdle && Receiver.IsIdle && !Taking.IsUnderWay && Problem is null && !Taking.IsSplitOff
+        && !SplitOff.NeedThisLog();
 
     /// <summary>Handles a peer's message if it is about snapshots; false if it is for the core.</summary>
     public bool TryHandle(ReplicaId from, RaftMessage message)

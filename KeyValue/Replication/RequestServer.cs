@@ -71,7 +71,7 @@ internal sealed class RequestServer(
         report.CountReads(count);
         if (report.WantsKey()) SampleRead(batch);
         _answers.Reset();
-        State.PresentMilliseconds = clock.Present;
+        State.NotePresent(clock.Present);
         State.Read(batch, _answers, isStale: request.Request.Kind == RequestKind.StaleRead);
         replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.LeaderNode));
     }
@@ -83,7 +83,7 @@ internal sealed class RequestServer(
         batch.AddUnsessioned(operation);
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
-        // Deadlines that a split or a merge hands on count from the time in the log.
+        // A split or a merge passes on deadlines relative to the time in the log, so that time must be current.
         bool needsTime = State.Level.Number >= FeatureLevel.Versions && (State.SessionCount > 0 || clock.HasDeadlines);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));

@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Lets the group fall silent when nobody asks anything of it, and watches the nodes whose failure must wake it.
-/// Belongs to the replica's turn, but any thread may read <see cref="IsAsleep"/>.
+/// Belongs to the replica's turn, but any thread may use <see cref="IsAsleep"/> and <see cref="SetTicking"/>.
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
@@ -15,6 +15,9 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
 
     /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>
     public bool IsAsleep => _isAsleep;
+
+    /// <summary>Tells the host whether the replica needs ticks; null if the node ticks the replica.</summary>
+    public Action<bool>? SetTicking { get; set; }
 
     /// <summary>
     /// Records a request. The group stays awake for <see cref="ReplicaOptions.SilenceAfter"/> plus the given time.

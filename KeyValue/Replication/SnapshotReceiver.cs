@@ -149,7 +149,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
         if (file is null) return;
         // It would replace the log that split-off replicas here still need; the leader tries again.
-        if (replica.SplitOffReplicas.NeedThisLog()) End(receiving);
+        if (replica.Snapshots.SplitOff.NeedThisLog()) End(receiving);
         else Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);
     }
 

@@ -98,7 +98,7 @@ internal sealed class SnapshotSender(Replica replica)
     {
         SnapshotTaking taking = replica.Snapshots.Taking;
         bool mayTake = replica.State.LastApplied.Index > LogIndex.Zero && !taking.MustWait
-            && !replica.SplitOffReplicas.NeedThisLog();
+            && !replica.Snapshots.SplitOff.NeedThisLog();
         if (!taking.IsUnderWay && mayTake) taking.Take();
         if (taking.IsUnderWay) _awaiting.Add(follower);
         else replica.Core.ReportSnapshotEnded(follower, replica.Now);

@@ -93,7 +93,7 @@ internal sealed class SnapshotTaking
     {
         LogIndex covered = _replica.Storage.Snapshot?.Last.Index ?? LogIndex.Zero;
         if (IsUnderWay || covered >= _replica.State.LastApplied.Index) return false;
-        if (_replica.SplitOffReplicas.NeedThisLog() || MustWait) return false;
+        if (_replica.Snapshots.SplitOff.NeedThisLog() || MustWait) return false;
         Take();
         return true;
     }

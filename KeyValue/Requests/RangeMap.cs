@@ -30,7 +30,7 @@ public sealed class RangeMap
     /// transactions. -1: not heard yet. It never falls.</summary>
     public int Level { get; init; } = -1;
 
-    /// <summary>This map with a level, if that is higher than the one known.</summary>
+    /// <summary>Returns this map with the given level, unless its level is already as high.</summary>
     internal RangeMap WithLevel(int level) => level > Level ? new RangeMap(_groups) { Level = level } : this;
 
     /// <summary>The group that owns a key.</summary>
@@ -55,7 +55,7 @@ public sealed class RangeMap
         return group.Start.AsSpan().SequenceEqual(end) ? _groups[Array.IndexOf(_groups, group) - 1] : group;
     }
 
-    /// <summary>The group that owns the keys of a write, or, if they lie in several, two of them.</summary>
+    /// <summary>The group that owns the first key of a write, and another group if some key lies elsewhere.</summary>
     /// <param name="operation">A well-formed <see cref="Operation"/> that has a key.</param>
     internal (GroupDescriptor Owner, GroupDescriptor? Other) OwnersOf(ReadOnlySpan<byte> operation, StoreLimits limits)
     {
@@ -81,7 +81,7 @@ public sealed class RangeMap
         yield return (owner, range);
     }
 
-    /// <summary>The newest that is known of a group; null if nothing is.</summary>
+    /// <summary>The newest known descriptor of a group; null if the group is unknown.</summary>
     public GroupDescriptor? Find(GroupId id)
     {
         GroupDescriptor? found = null;

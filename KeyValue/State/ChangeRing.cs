@@ -1,26 +1,26 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The latest changes of a group's rows, for those who watch them. A version says where a watcher is. Versions of a key only
-/// grow, also when the key goes to another group, so a position holds wherever the key is. One thread at a time.
+/// The latest changes of a group's rows, kept for watchers. A watcher's position is a version. A key's versions only
+/// grow, even when it moves to another group, so the position stays valid there. One thread at a time.
 /// </summary>
 internal sealed class ChangeRing
 {
-    /// <summary>What is kept beside a key and its value.</summary>
+    /// <summary>The bytes that a change takes in addition to its key and value.</summary>
     private const int OverheadBytes = 80;
 
-    // In the order of versions; those of one version in the order of keys, each key once.
+    // Sorted by version, then by key. A key occurs at most once per version.
     private readonly List<RowChange> _changes = [];
     private readonly List<RowChange> _command = [];
 
-    // Before this place are those that were forgotten.
+    // The index of the oldest change that is still kept.
     private int _first;
 
     // Invariant: their ranges do not overlap, and hold all keys.
     private List<Floor> _floors;
     private long _bytes;
 
-    /// <param name="version">That of the last command that wrote: what came before is not known.</param>
+    /// <param name="version">The version of the last write. Changes up to it are unknown.</param>
     public ChangeRing(long version) => _floors = [new Floor([], [], version)];
 
     private ChangeRing(ChangeRing other)
@@ -32,7 +32,7 @@ internal sealed class ChangeRing
 
     public ChangeRing Copy() => new(this);
 
-    /// <summary>Adds what an entry changed, and forgets the oldest changes if there are more than so many bytes.</summary>
+    /// <summary>Adds an entry's changes, and drops the oldest ones beyond <paramref name="mostBytes"/>.</summary>
     public void Add(IReadOnlyList<RowChange> changes, long mostBytes)
     {
         for (int i = 0; i < changes.Count; i++)
@@ -43,8 +43,8 @@ internal sealed class ChangeRing
         while (_bytes > mostBytes) ForgetOldest();
     }
 
-    /// <summary>The keys of a range came from another group.</summary>
-    /// <param name="version">That of the last command that wrote there.</param>
+    /// <summary>Notes that a range was taken over from another group.</summary>
+    /// <param name="version">The version of that group's last write.</param>
     public void TakeOver(byte[] start, byte[] end, long version)
     {
         var floors = new List<Floor>();
@@ -59,7 +59,7 @@ internal sealed class ChangeRing
         _floors = floors;
     }
 
-    /// <summary>Whether all changes of a range with higher versions than one are here.</summary>
+    /// <summary>Whether the ring has all changes of a range after the given version.</summary>
     public bool ReachesBack(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long version)
     {
         foreach (Floor floor in _floors)
@@ -71,9 +71,11 @@ internal sealed class ChangeRing
         return true;
     }
 
-    /// <summary>The changes of a range with higher versions than one, oldest first: whole versions, until they have so many
-    /// bytes.</summary>
-    /// <param name="last">The version of the last one; null if there is no other after them.</param>
+    /// <summary>
+    /// The changes of the ranges after a version, oldest first. The list ends with the version in which it reaches
+    /// <paramref name="mostBytes"/>.
+    /// </summary>
+    /// <param name="last">The version of the last change returned; null if no more changes follow.</param>
     public List<RowChange> Find(WatchedRanges ranges, long after, long mostBytes, out long? last)
     {
         var found = new List<RowChange>();
@@ -113,7 +115,7 @@ internal sealed class ChangeRing
         return low;
     }
 
-    /// <summary>Of the changes that one command made to a key, only the last can ever be read.</summary>
+    /// <summary>If one command changes a key several times, only the last change can be read.</summary>
     private void AddCommand()
     {
         if (_command.Count > 1)
@@ -134,7 +136,7 @@ internal sealed class ChangeRing
     private void ForgetOldest()
     {
         RowChange oldest = _changes[_first];
-        // What it holds is free at once, its place a little later.
+        // This frees the key and value at once. The list is shortened later.
         _changes[_first++] = default;
         if (2 * _first > _changes.Count)
         {

@@ -22,12 +22,11 @@ public sealed partial class GroupState
         }
     }
 
-    /// <summary>The group's time now, as far as its replica knows. Only reads use it: nothing that is
-    /// applied depends on it.</summary>
-    internal long PresentMilliseconds { private get; set; }
-
     /// <summary>Whether the last Expire entry reached its row limit, so that more rows may be due.</summary>
     internal bool FoundMostDue { get; private set; }
+
+    /// <summary>Sets <see cref="GroupTime.PresentMilliseconds"/> for the reads that follow.</summary>
+    internal void NotePresent(long milliseconds) => _time.PresentMilliseconds = milliseconds;
 
     /// <summary>Whether an entry that removes the rows due at a time would find one.</summary>
     internal bool HasRemovable(long timeMilliseconds)
@@ -43,7 +42,7 @@ public sealed partial class GroupState
     /// very many rows are due, and while the row is locked.</summary>
     private bool WouldServeOverdue(in ReadBatchReader read)
     {
-        long timeMilliseconds = PresentMilliseconds - LatestMilliseconds;
+        long timeMilliseconds = _time.PresentMilliseconds - LatestMilliseconds;
         OrderedMap family = _families[(int)read.Family];
         if (family.EarliestDeadline > timeMilliseconds || Faults.Has(FaultPoint.OverdueRowServed)) return false;
         if (!read.IsScan) return IsDue(read.Family, read.Key, timeMilliseconds);
@@ -72,9 +71,7 @@ public sealed partial class GroupState
 
     /// <summary>How much longer a row lives, as <see cref="FoundVersion.Detail"/> says it.</summary>
     private long DetailOf(RowMark mark) =>
-        mark.DeadlineMilliseconds == 0
-        ? 0
-        : 1 + Math.Max(0, mark.DeadlineMilliseconds - Math.Max(GroupTimeMilliseconds, PresentMilliseconds));
+        mark.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(mark.DeadlineMilliseconds);
 
     /// <summary>Puts keys that are due into <see cref="_due"/>. A locked row stays, because a condition on it must hold
     /// until its transaction is finished.</summary>

@@ -15,7 +15,7 @@ public sealed partial class GroupState
             Array.ConvertAll(snapshot.Families, family => new OrderedMap(family)))
         {
             LastApplied = snapshot.LastApplied,
-            GroupTimeMilliseconds = snapshot.GroupTimeMilliseconds,
+            _time = new GroupTime(snapshot.GroupTimeMilliseconds, Term.Zero),
             _sessions = new SessionTable(snapshot.NextSession, snapshot.Stamp + 1),
             Faults = faults,
             Merges = snapshot.Merges,
@@ -37,8 +37,7 @@ public sealed partial class GroupState
             State = new GroupState(descriptor, limits)
             {
                 LastApplied = lastApplied,
-                TimeTerm = lastApplied.Term,
-                GroupTimeMilliseconds = groupTimeMilliseconds,
+                _time = new GroupTime(groupTimeMilliseconds, lastApplied.Term),
                 _sessions = new SessionTable(nextSession),
                 Faults = faults,
             };

@@ -5,10 +5,8 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Exactly-once writes, and the group's time.</content>
 public sealed partial class GroupState
 {
-    /// <summary>
-    /// The term of the leader that last wrote the time, or of the snapshot. Not part of the replicated state.
-    /// </summary>
-    internal Term TimeTerm { get; private set; }
+    /// <inheritdoc cref="GroupTime.Term"/>
+    internal Term TimeTerm => _time.Term;
 
     internal bool MayHaveForgotten(SessionId session) => _sessions.MayHaveForgotten(session);
 
@@ -65,9 +63,7 @@ public sealed partial class GroupState
     private void AdvanceTime(long proposedMilliseconds)
     {
         // A leader begins with an empty entry, so the entry before this one has the same term.
-        // An earlier time, such as the mark for watchers, says nothing of the leader's clock.
-        if (proposedMilliseconds >= GroupTimeMilliseconds) TimeTerm = LastApplied.Term;
-        GroupTimeMilliseconds = Math.Max(GroupTimeMilliseconds, proposedMilliseconds);
+        _time.Advance(proposedMilliseconds, LastApplied.Term);
         _sessions.Expire(Descriptor.Group, GroupTimeMilliseconds);
     }
 }

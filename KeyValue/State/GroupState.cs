@@ -16,6 +16,7 @@ public sealed partial class GroupState
     private SessionTable _sessions = new();
     private byte[] _encodedDescriptor;
     private readonly MapWarmer _warmer = new();
+    private GroupTime _time;
 
     /// <summary>Collects the changes of the entry being applied; null if nobody watches.</summary>
     private RowChanges? _changes;
@@ -46,7 +47,7 @@ public sealed partial class GroupState
     public EntryId LastApplied { get; private set; }
 
     /// <summary>Advanced by logged commands only; sessions expire by it.</summary>
-    public long GroupTimeMilliseconds { get; private set; }
+    public long GroupTimeMilliseconds => _time.LoggedMilliseconds;
 
     internal FaultPoints Faults { get; init; }
 

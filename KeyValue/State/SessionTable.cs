@@ -59,7 +59,7 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
         return id;
     }
 
-    /// <summary>Leaves ids unused, but at most half of those that remain.</summary>
+    /// <summary>Skips session numbers, but at most half of those that are still free.</summary>
     public void SkipNumbers(uint count) => NextNumber += Math.Min(count, (uint.MaxValue - NextNumber) / 2);
 
     public void Add(Session session)

@@ -53,7 +53,7 @@ public static class Crc32C
         return Shift(Shift(state) ^ middle) ^ last;
     }
 
-    // Appending zeros is linear in the state, so a table per state byte does it.
+    // Advances the state over one lane of zeros. That is linear, so one table lookup per byte of the state is enough.
     private static uint Shift(uint state) =>
         ShiftByLane[state & 0xFF] ^ ShiftByLane[256 + ((state >> 8) & 0xFF)]
         ^ ShiftByLane[512 + ((state >> 16) & 0xFF)] ^ ShiftByLane[768 + (state >> 24)];

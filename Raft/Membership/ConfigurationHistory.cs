@@ -14,9 +14,13 @@ internal sealed class ConfigurationHistory
     {
         _stack.Add((index, start));
         _faults = faults;
+        Voters = new VoterSet(start, faults);
     }
 
     public Configuration InForce => _stack[^1].Configuration;
+
+    /// <summary>Invariant: counts the quorums of <see cref="InForce"/>.</summary>
+    public VoterSet Voters { get; private set; }
 
     /// <summary>The index of the entry or snapshot that brought the configuration in force.</summary>
     public LogIndex InForceIndex => _stack[^1].Index;
@@ -40,6 +44,7 @@ internal sealed class ConfigurationHistory
             found = true;
         }
 
+        if (found) UpdateVoters();
         return found;
     }
 
@@ -51,6 +56,7 @@ internal sealed class ConfigurationHistory
         while (kept > 1 && _stack[kept - 1].Index >= index) kept--;
         bool found = kept < _stack.Count;
         _stack.RemoveRange(kept, _stack.Count - kept);
+        if (found) UpdateVoters();
         return found;
     }
 
@@ -68,5 +74,8 @@ internal sealed class ConfigurationHistory
         if (_faults.Has(FaultPoint.SnapshotConfigurationIgnored)) configuration = _stack[0].Configuration;
         _stack.Clear();
         _stack.Add((index, configuration));
+        UpdateVoters();
     }
+
+    private void UpdateVoters() => Voters = new VoterSet(InForce, _faults);
 }

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Core;
 /// </summary>
 internal sealed class Agreement
 {
-    // An acknowledgement is owed up to here, and the last one sent in this term. The disk decides when it leaves.
+    // The index to acknowledge once it is durable, and the last index acknowledged in this term.
     private LogIndex _owed;
     private LogIndex _sent;
 
@@ -14,7 +14,9 @@ internal sealed class Agreement
 
     public bool OwesAcknowledgement { get; private set; }
 
-    /// <summary>The lowest index worth acknowledging: one that is new to the leader, or all that is owed.</summary>
+    /// <summary>
+    /// The lowest index worth acknowledging: the next one after the last acknowledgement, but no more than is owed.
+    /// </summary>
     public LogIndex NextToAcknowledge => LogIndex.Min(_owed, _sent.Next());
 
     /// <summary>Starts over for a new term. The committed part agrees with every leader. Raft §5.4.3.</summary>

@@ -21,7 +21,7 @@ public sealed partial class RaftNode
     private void Campaign()
     {
         if (!MayCampaign) ForgetLeader();
-        else if (!_voters.IsOnly(Id)) BecomePreCandidate();
+        else if (!Voters.IsOnly(Id)) BecomePreCandidate();
         else if (Role == Role.Follower) BecomeCandidate(isTransfer: false);
         else _election.Restart(_now); // The disk is slow; another term would only make it slower.
     }
@@ -44,7 +44,7 @@ public sealed partial class RaftNode
         Invariant.Require(Role != Role.Leader, $"{Id} leads {Term} and would campaign");
         EnterCampaign(Role.PreCandidate);
         _ballot.Add(Id, granted: true);
-        foreach (ReplicaId other in _voters.Members)
+        foreach (ReplicaId other in Voters.Members)
         {
             if (other != Id) Send(other, new PreVote(Term.Next(), _log.Last));
         }
@@ -58,7 +58,7 @@ public sealed partial class RaftNode
         SetTerm(Term.Next());
         _votedFor = Id;
         EnterCampaign(Role.Candidate);
-        foreach (ReplicaId other in _voters.Members)
+        foreach (ReplicaId other in Voters.Members)
         {
             if (other == Id) continue;
             var request = new RequestVote(Term, _log.Last, isTransfer);
@@ -107,12 +107,12 @@ public sealed partial class RaftNode
 
     private void CountVotes()
     {
-        if (_ballot.IsWon(_voters))
+        if (_ballot.IsWon(Voters))
         {
             if (Role == Role.PreCandidate) BecomeCandidate(isTransfer: false);
             else BecomeLeader();
         }
-        else if (_ballot.IsLost(_voters))
+        else if (_ballot.IsLost(Voters))
         {
             BecomeFollower(Term, ReplicaId.None);
         }

@@ -49,7 +49,7 @@ public sealed partial class RaftNode
     {
         Invariant.Require(Leader.IsNone || Leader == leader, $"two leaders in {Term}: {Leader} and {leader}");
         SetLeader(leader);
-        IsSilent = false;
+        _silence.End();
         _election.HearLeader(_now);
     }
 

@@ -39,7 +39,7 @@ public sealed partial class RaftNode
     public void StepDown(TimeSpan now)
     {
         Advance(now);
-        IsSilent = false;
+        _silence.End();
         if (Role != Role.Follower) BecomeFollower(Term, ReplicaId.None);
         _election.Restart(_now);
     }
@@ -55,7 +55,7 @@ public sealed partial class RaftNode
         Invariant.Require(IsTermDurable && _votedFor == Id, $"{Id} would lead {Term} before its own vote is durable");
         Role = Role.Leader;
         SetLeader(Id);
-        _leading.Begin(_voters, _now);
+        _leading.Begin(Voters, _now);
         AppendOwn(EntryKind.NoOp, default);
     }
 
@@ -68,7 +68,7 @@ public sealed partial class RaftNode
 
     private void TickLeader()
     {
-        if (!Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(_voters, _now))
+        if (!Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(Voters, _now))
         {
             BecomeFollower(Term, ReplicaId.None);
             return;
@@ -106,7 +106,7 @@ public sealed partial class RaftNode
     private void CommitByCounting()
     {
         LogIndex own = _faults.Has(FaultPoint.LeaderCountsUnflushed) ? _log.LastIndex : DurableIndex;
-        LogIndex reached = Followers.MatchedByQuorum(_voters, own);
+        LogIndex reached = Followers.MatchedByQuorum(Voters, own);
         if (reached <= CommitIndex) return;
         if (reached < _leading.NoOpIndex && !_faults.Has(FaultPoint.CommitByOlderTerm)) return;
         AdvanceCommit(reached);

@@ -1,17 +1,17 @@
 namespace Orleans.Raft.Core;
 
-// Who belongs to the group, and changing it: always through joint consensus if voters change, one change at a time.
-// Raft §6; Thesis §4.
+// Changes of the group's members. They run one at a time, through joint consensus if voters change. Raft §6; Thesis §4.
 public sealed partial class RaftNode
 {
     private readonly ConfigurationHistory _configurations;
-    private VoterSet _voters;
 
-    /// <summary>The latest in the log, committed or not. Raft §6.</summary>
+    /// <summary>The latest configuration in the log, committed or not. Raft §6.</summary>
     public Configuration Configuration => _configurations.InForce;
 
     /// <summary>Whether <see cref="Configuration"/> is known to be committed; else a new leader may undo it.</summary>
     public bool IsConfigurationCommitted => _configurations.InForceIndex <= CommitIndex;
+
+    private VoterSet Voters => _configurations.Voters;
 
     // Thesis §4.2.2: a removed voter may campaign until its removal is committed. It may hold the only copy of that
     // entry, and would then refuse its vote to everyone else. It does not count its own vote.
@@ -45,7 +45,7 @@ public sealed partial class RaftNode
         if (Role != Role.Leader) return Refused(MembershipOutcome.NotLeader, $"{Id} does not lead.");
         if (CommitIndex < _leading.NoOpIndex && !_faults.Has(FaultPoint.ChangeBeforeOwnTermCommitted))
             return Refused(MembershipOutcome.NotReady, $"{Id} has committed nothing in {Term} yet.");
-        if (Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(_voters, _now))
+        if (Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(Voters, _now))
             return Refused(MembershipOutcome.NotReady, $"{Id} was silent, and no quorum has answered it since.");
         bool isUnderWay = !IsConfigurationCommitted || Configuration.IsJoint;
         if (isUnderWay && !_faults.Has(FaultPoint.TwoChangesInFlight))
@@ -82,8 +82,7 @@ public sealed partial class RaftNode
     // Called when an append, a truncation or a snapshot has changed the configuration in force.
     private void UseConfiguration()
     {
-        _voters = new VoterSet(Configuration, _faults);
-        if (Role == Role.Leader) Followers.Use(Configuration, _voters, _log.LastIndex.Next(), _now);
+        if (Role == Role.Leader) Followers.Use(Configuration, Voters, _log.LastIndex.Next(), _now);
         TellConfiguration();
     }
 

@@ -25,7 +25,7 @@ public sealed partial class RaftNode
     public void ConfirmRound(ulong round, TimeSpan now)
     {
         Advance(now);
-        if (Role == Role.Leader && _leading.Rounds.ConfirmOwn(round)) _leading.ConfirmRounds(_voters, _now);
+        if (Role == Role.Leader && _leading.Rounds.ConfirmOwn(round)) _leading.ConfirmRounds(Voters, _now);
     }
 
     /// <summary>

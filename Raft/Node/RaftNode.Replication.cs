@@ -56,7 +56,7 @@ public sealed partial class RaftNode
         if (reply.Round > progress.AckedRound)
         {
             progress.AckedRound = reply.Round;
-            _leading.ConfirmRounds(_voters, _now);
+            _leading.ConfirmRounds(Voters, _now);
         }
 
         _leading.Transfer.SendTimeoutNowIfCaughtUp(progress, Term, _log.LastIndex);

@@ -5,19 +5,22 @@ namespace Orleans.Raft.Core;
 // once.
 public sealed partial class RaftNode
 {
-    // The round in which the leader last offered silence, or in which a silent follower accepted it.
-    private ulong _silenceRound;
+    private Silence _silence;
 
     /// <summary>
     /// Whether this replica is silent: it ignores ticks until some event wakes it. A silent leader has no lease.
     /// </summary>
-    public bool IsSilent { get; private set; }
+    public bool IsSilent => _silence.IsOn;
 
     /// <summary>
     /// Set by a driver that has nothing under way of its own and will call <see cref="SuspectLeader"/> when the node of
     /// a silent follower's leader may be gone. Default false: the replica never falls silent.
     /// </summary>
-    public bool MayFallSilent { get; set; }
+    public bool MayFallSilent
+    {
+        get => _silence.IsAllowed;
+        set => _silence.IsAllowed = value;
+    }
 
     /// <summary>
     /// Called by the driver when the replica has been idle for a while. If all followers are up to date, the leader
@@ -31,13 +34,13 @@ public sealed partial class RaftNode
     {
         Advance(now);
         ulong round = _leading.Rounds.Latest;
-        if (Role != Role.Leader || IsSilent || !MayFallSilent || round == 0 || _silenceRound == round) return;
+        if (Role != Role.Leader || !_silence.MayOffer(round)) return;
         foreach (Progress progress in Followers.All) progress.IsAbsent = absent.Contains(progress.Id);
         if (!IsLeaderSettled()) return;
-        _silenceRound = round;
+        _silence.NoteOffer(round);
         foreach (Progress progress in Followers.All)
         {
-            if (!progress.IsAbsent) Send(progress.Id, new FallSilent(Term, _log.Last, _silenceRound));
+            if (!progress.IsAbsent) Send(progress.Id, new FallSilent(Term, _log.Last, _silence.Round));
         }
 
         FallSilentIfAllDo();
@@ -51,7 +54,7 @@ public sealed partial class RaftNode
     {
         Advance(now);
         if (!IsSilent || Role == Role.Leader || _faults.Has(FaultPoint.SilentFollowerNeverWakes)) return;
-        IsSilent = false;
+        _silence.End();
         _election.Restart(_now - _options.ElectionTimeout);
     }
 
@@ -81,8 +84,7 @@ public sealed partial class RaftNode
         _agreement.Extend(offer.Last.Index);
         AdvanceCommit(offer.Last.Index);
         if (!MayFallSilent || !IsSettled) return;
-        IsSilent = true;
-        _silenceRound = offer.Round;
+        _silence.Begin(offer.Round);
         Send(from, new FallenSilent(Term, offer.Round));
     }
 
@@ -96,39 +98,28 @@ public sealed partial class RaftNode
 
         progress.LastHeard = _now;
         progress.SilentRound = reply.Round;
-        if (reply.Round == _silenceRound && reply.Round == _leading.Rounds.Latest) FallSilentIfAllDo();
+        if (reply.Round == _silence.Round && reply.Round == _leading.Rounds.Latest) FallSilentIfAllDo();
     }
 
     private void FallSilentIfAllDo()
     {
-        if (!MayFallSilent || !IsLeaderSettled() || !Followers.AreSilent(_voters, _silenceRound)) return;
-        IsSilent = true;
+        if (!MayFallSilent || !IsLeaderSettled() || !Followers.AreSilent(Voters, _silence.Round)) return;
+        _silence.Begin(_silence.Round);
         if (!_faults.Has(FaultPoint.LeaseOutlivesSilence)) _leading.Rounds.EndLease();
     }
-
-    // Late copies of messages from before the silence wake nobody.
-    private bool IsOldNews(RaftMessage message) => message switch
-    {
-        PreVoteReply => true,
-        AppendEntriesReply or AppendEntriesRejection or HeartbeatReply or RequestVoteReply or ReadIndexReply
-            or FallenSilent => message.Term <= Term,
-        Heartbeat heartbeat => message.Term == Term && heartbeat.Round <= _silenceRound,
-        FallSilent offer => message.Term == Term && offer.Round <= _silenceRound,
-        _ => false,
-    };
 
     // A leader sends heartbeats first. A follower acts as if it had just heard its leader.
     private void Awaken()
     {
         if (Role == Role.Leader)
         {
-            IsSilent = false;
+            _silence.End();
             _leading.Wake(_now);
             return;
         }
 
         if (_faults.Has(FaultPoint.SilentFollowerNeverWakes)) return;
-        IsSilent = false;
+        _silence.End();
         _election.HearLeader(_now);
     }
 }

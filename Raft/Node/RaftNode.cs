@@ -39,12 +39,11 @@ public sealed partial class RaftNode
         _writes = new LogWrites(_log, recovered.HardState, _faults);
         _leading = new LeaderState(this, options, _outbox);
         _forwardedReads = new ForwardedReads(options);
-        _voters = new VoterSet(Configuration, _faults);
 
         // The replica may have confirmed a round just before it restarted, so it keeps that promise for one timeout.
         if (Term > Term.Zero && !_faults.Has(FaultPoint.PromiseForgottenByRestart)) _election.HearLeader(now);
         else _election.Restart(now);
-        if (_voters.IsOnly(Id)) BecomeCandidate(isTransfer: false);
+        if (Voters.IsOnly(Id)) BecomeCandidate(isTransfer: false);
     }
 
     public ReplicaId Id => _options.Id;
@@ -112,7 +111,7 @@ public sealed partial class RaftNode
         if (IsAnswerOfStranger(from, message)) return;
         if (IsSilent)
         {
-            if (IsOldNews(message)) return;
+            if (_silence.IsOldNews(message, Term)) return;
             Awaken();
         }
 
@@ -182,8 +181,7 @@ public sealed partial class RaftNode
     {
         Invariant.Require(term > Term, $"{Id} would go from {Term} to {term}");
         Term = term;
-        IsSilent = false;
-        _silenceRound = 0;
+        _silence.BeginTerm();
         _votedFor = ReplicaId.None;
         _outbox.DropHeld();
         _agreement.Reset(CommitIndex);

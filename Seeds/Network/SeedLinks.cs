@@ -4,8 +4,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// The connections of one process to the seeds: to those on its list, and to those that other seeds tell of. Addresses
-/// are never stored, so every seed may come back at another one. Any thread may call it.
+/// One process's connections to the listed seeds, and to the seeds that those name. Addresses are never stored, so a
+/// seed may come back at a new address. Thread-safe.
 /// </summary>
 /// <param name="keepsGroup">Whether to stay with the first group that answers. A silo must, because another group has
 /// another membership table. A client may follow a cluster that was set up anew.</param>
@@ -72,7 +72,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
-    /// <summary>Why the sender of a hello is not of this cluster; null if it is.</summary>
+    /// <summary>Why the sender of a hello does not belong to this cluster; null if it does.</summary>
     public string? WhyForeign(SeedHello hello)
     {
         if (hello.ClusterId != clusterId) return $"its ClusterId is '{hello.ClusterId}', not '{clusterId}'";
@@ -84,7 +84,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
-    /// <summary>Connects to the seeds that a hello tells of, unless they are reached already.</summary>
+    /// <summary>Connects to the seeds that a hello names, unless they are already connected.</summary>
     public void Hear(SeedHello hello)
     {
         lock (_lock)
@@ -109,7 +109,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
-    /// <summary>Says how each seed on the list is, for messages.</summary>
+    /// <summary>Describes the state of each listed seed, for messages to the user.</summary>
     public string Describe() => string.Join("; ", Listed.Select(link => $"{link.Address}: "
         + (link.Contact is { } contact ? WhyForeign(contact.Hello) ?? "answers" : link.Problem.TrimEnd('.'))));
 
@@ -126,8 +126,10 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         await ended;
     }
 
-    /// <summary>Ends the learned links to seeds that neither this process nor a working seed reaches. If such a seed
-    /// comes back, the others tell of it again.</summary>
+    /// <summary>
+    /// Closes the links to unlisted seeds that neither this process nor a working seed reaches. If such a seed comes
+    /// back, the others name it again.
+    /// </summary>
     private void ForgetGone(SeedHello working)
     {
         foreach ((string node, SeedLink link) in _learned)

@@ -99,7 +99,8 @@ internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluste
             }
             MembershipRow row = MembershipRow.Parse(found.Value.Span);
             MembershipEntry entry = row.ToEntry();
-            // A heartbeat sorts before its row. An earlier time counts too: the clock may have been set back.
+            // A silo's heartbeat key sorts before its row. Use the heartbeat even if its time is earlier than the
+            // row's, because the clock may have been set back.
             if (heartbeats.TryGetValue(AliveKey(entry.SiloAddress), out long ticks))
                 entry.IAmAliveTime = new DateTime(ticks, DateTimeKind.Utc);
             rows.Add(Tuple.Create(entry, row.Etag));

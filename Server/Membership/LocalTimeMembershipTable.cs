@@ -10,8 +10,10 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvider time) : ForwardingMembershipTable(inner)
 {
-    /// <summary>The longest time in which a silo starts: Orleans gives it 5 minutes to join, and 5 more to write that
-    /// into the table.</summary>
+    /// <summary>
+    /// The longest that a silo's start can take. Orleans allows 5 minutes to join, and 5 more to record that in the
+    /// table.
+    /// </summary>
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
@@ -51,8 +53,10 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
 
     public override Task UpdateIAmAlive(MembershipEntry entry) => WatchAsync(WriteAsync(entry));
 
-    /// <summary>Removes nothing while a silo starts whose clock is so far behind that its row looks old. A later call
-    /// removes the rows.</summary>
+    /// <summary>
+    /// Removes old rows. If a starting silo's row looks old because its clock is behind, this leaves all rows to a
+    /// later call.
+    /// </summary>
     public override async Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate)
     {
         MembershipTableData table = await Inner.ReadAllAsync();

@@ -4,10 +4,10 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// What a silo does before it enters its cluster. It makes sure that no running silo has its name. It declares silos
-/// dead that ended without saying so: an earlier one of its own name, and all that died when no other silo was left to
-/// notice, because Orleans would make this silo wait for their answers. And it takes an address that no earlier run had.
-/// It does not compare clocks: a silo is alive if it answers, or if its heartbeat in the table changes.
+/// Prepares a silo's entry into its cluster. It checks that no running silo has the name, and chooses an address that
+/// no earlier run had. It also declares crashed silos dead, because Orleans would wait for their answers: an earlier
+/// run with this name, and silos that died when no other was left to notice. It compares no clocks: a silo is alive if
+/// it answers, or if its heartbeat in the table changes.
 /// </summary>
 /// <param name="own">Where this silo will listen. No other program listens there.</param>
 /// <param name="warn">Called with a message if the silo has to wait.</param>
@@ -66,9 +66,8 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     }
 
     /// <summary>
-    /// Orleans takes a run of a silo for dead if the table knows a later one, and tells runs apart by the second of
-    /// their start. After a clock was set back the next run would be the earlier one, so this takes a number above all
-    /// others.
+    /// Chooses a generation above all others. Orleans numbers a silo's runs by their start times, and treats all but
+    /// the highest as dead. After the clock was set back, that would hit the new run.
     /// </summary>
     private async Task<int> ChooseGenerationAsync(CancellationToken cancellationToken)
     {
@@ -119,8 +118,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     private async Task NoteLivingAsync(MembershipEntry[] living, CancellationToken cancellationToken)
     {
         if (living.Length == 0) return;
-        // A silo that has just started may answer at the address of one that died. It has declared that one dead
-        // before.
+        // A new silo may answer at a dead silo's address. By then it has marked the old silo as dead in the table.
         MembershipTableData data = await table.ReadAllAsync(cancellationToken);
         foreach (MembershipEntry entry in living.Where(entry =>
             data.TryGet(entry.SiloAddress) is { Item1.Status: not SiloStatus.Dead }))

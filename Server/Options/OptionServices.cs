@@ -38,7 +38,7 @@ internal static class OptionServices
         });
     }
 
-    /// <summary>Sets defaults, which everything that the application sets overrides.</summary>
+    /// <summary>Sets defaults. The application's own settings override them.</summary>
     public static void ConfigureFirst<T>(this IServiceCollection services, Action<T> configure) where T : class =>
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<T>>(new ConfigureOptions<T>(configure)));
 

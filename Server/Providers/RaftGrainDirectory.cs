@@ -51,7 +51,8 @@ internal sealed partial class RaftGrainDirectory(
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
-            // The last silos of a cluster stop without a majority. Orleans ignores the registrations of a stopped silo.
+            // The store has no majority when the last silos stop. That is harmless, because Orleans ignores the
+            // registrations of a stopped silo.
             _isStoreSlow = true;
             removal.Ignore();
         }

@@ -19,8 +19,9 @@ public sealed class ShellOptions
 
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
-    /// <summary>Takes notes and the details of failures, which are no output of commands. Default standard
-    /// error.</summary>
+    /// <summary>
+    /// Receives diagnostics and the details of failures, apart from the commands' output. Default standard error.
+    /// </summary>
     public TextWriter Log { get; init; } = Console.Error;
 
     /// <summary>Every problem, each as one sentence; empty if there is none.</summary>

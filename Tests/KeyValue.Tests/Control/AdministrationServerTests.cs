@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 using static Orleans.Raft.KeyValue.AdministrationStatus;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>What administrators are answered, and why they are refused.</summary>
 public sealed class AdministrationServerTests

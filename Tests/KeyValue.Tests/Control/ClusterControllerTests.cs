@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>What the controller does and when, on a fake node.</summary>
 public sealed class ClusterControllerTests

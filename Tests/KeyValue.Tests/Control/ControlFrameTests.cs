@@ -1,6 +1,6 @@
 using Orleans.Raft.Core;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 public sealed class ControlFrameTests
 {

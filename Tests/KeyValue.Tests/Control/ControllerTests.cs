@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>The real store with a meta group, on one thread: the controller moves replicas and leaders.</summary>
 public sealed class ControllerTests
@@ -86,17 +86,17 @@ public sealed class ControllerTests
         StoreCluster cluster = Start(nodes: 3, groups: 1);
         // Let the controller's own messages arrive first.
         cluster.RunFor(Seconds(5));
-        NodeControl meta = cluster.Nodes[cluster.Names[0]].Meta!;
+        NodeControl control = cluster.Nodes[cluster.Names[0]].Control!;
         NodeRow[] rows =
         [
             .. cluster.Nodes.Values.Select(n => new NodeRow(n.Name, n.Storage.StoreId, "", NodeIntent.Member)),
         ];
         cluster.RunFor(Seconds(3));
         var never = new NodeRow(new("node-9"), new StoreId(new Guid(9, 1, 1, new byte[8])), "", NodeIntent.Member);
-        meta.Learn(Told([.. rows, never]), isWhole: false);
+        control.Learn(Told([.. rows, never]), isWhole: false);
         cluster.RunFor(Seconds(0.1));
         Assert.True(cluster.Nodes[cluster.Names[0]].Directory.Contains(never.Name));
-        meta.Learn(Told(rows), isWhole: true);
+        control.Learn(Told(rows), isWhole: true);
         cluster.RunFor(Seconds(0.1));
         Assert.False(cluster.Nodes[cluster.Names[0]].Directory.Contains(never.Name));
     }
@@ -106,7 +106,7 @@ public sealed class ControllerTests
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = Options, RandomOrder = true });
         cluster.RunFor(Seconds(5));
-        NodeControl meta = cluster.Nodes[cluster.Names[0]].Meta!;
+        NodeControl control = cluster.Nodes[cluster.Names[0]].Control!;
         NodeRow[] rows =
         [
             .. cluster.Nodes.Values.Select(n => new NodeRow(n.Name, n.Storage.StoreId, "", NodeIntent.Member)),
@@ -115,7 +115,7 @@ public sealed class ControllerTests
         {
             var store = new StoreId(new Guid(i, 1, 1, new byte[8]));
             var next = new NodeRow(new($"node-{i + 10}"), store, "", NodeIntent.Member);
-            meta.Learn(Told([.. rows, next]), isWhole: true);
+            control.Learn(Told([.. rows, next]), isWhole: true);
         }
         cluster.RunFor(Seconds(0.05));
         FormationNode added = cluster.Nodes[cluster.Names[0]].Directory.Nodes.Single(n => n.Name.Value.Length > 6);
@@ -185,7 +185,7 @@ public sealed class ControllerTests
         cluster.RunUntil(() => cluster.LeaderOf(GroupId.Meta) is { } next && next != first, Seconds(20),
             "another leads");
         NodeName leader = cluster.LeaderOf(GroupId.Meta)!.Value;
-        Assert.False(cluster.Nodes[leader].Meta!.Controller.IsActive);
+        Assert.False(cluster.Nodes[leader].Control!.Controller.IsActive);
         GroupReply reply = cluster.Execute(cluster.ReplicaOn(leader, GroupId.Meta),
             new GroupRequest(RequestKind.Administer, AdministrationCodec.Encode(new ListNodesRequest())));
         Assert.Equal(GroupReplyStatus.Busy, reply.Status);
@@ -621,7 +621,8 @@ public sealed class ControllerTests
     public void A_node_is_not_empty_while_a_group_that_was_split_off_has_not_reported()
     {
         StoreCluster cluster = Start(nodes: 4, groups: 1, balance: false);
-        MetaRegistry registry = cluster.Nodes.Values.First(n => n.Meta!.Controller.IsActive).Meta!.Controller.Registry!;
+        MetaRegistry registry =
+            cluster.Nodes.Values.First(n => n.Control!.Controller.IsActive).Control!.Controller.Registry!;
         Assert.True(registry.CoversAllKeys());
         GroupDescriptor split = cluster.DescriptorOf(First) with { End = Bytes.Of("m"), RangeVersion = 2 };
         NodeName empty = cluster.Names.First(n => cluster.MembersOn(n) == 0);
@@ -642,7 +643,7 @@ public sealed class ControllerTests
             Controller = Options with { IsBalanceOn = balance },
             Joining = joining ?? [],
         });
-        cluster.RunUntil(() => cluster.Nodes.Values.Any(n => n.Meta!.Controller.IsActive), Seconds(20),
+        cluster.RunUntil(() => cluster.Nodes.Values.Any(n => n.Control!.Controller.IsActive), Seconds(20),
             "there is a controller");
         return cluster;
     }

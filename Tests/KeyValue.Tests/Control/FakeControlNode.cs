@@ -1,6 +1,6 @@
 using Orleans.Raft.Core;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>A node that the test controls completely. Work runs inline until it first waits.</summary>
 internal sealed class FakeControlNode : IControlNode

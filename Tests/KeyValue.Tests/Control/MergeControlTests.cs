@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>The real store merges groups because the controller says so, whatever fails meanwhile.</summary>
 public sealed class MergeControlTests
@@ -352,7 +352,8 @@ public sealed class MergeControlTests
 
     private static void WaitForNextController(StoreCluster cluster, NodeName before) => cluster.RunUntil(
         () => cluster.LeaderOf(GroupId.Meta) is { } next && next != before
-            && cluster.Nodes.Values.Any(node => node.Meta!.Controller.IsActive), Seconds(20), "another one controls");
+            && cluster.Nodes.Values.Any(node => node.Control!.Controller.IsActive), Seconds(20),
+            "another one controls");
 
     private static AdministrationAnswer Ask(StoreCluster cluster, bool isRepeat) =>
         cluster.Administer(new MergeGroupsRequest(First, Second) { IsRepeat = isRepeat });
@@ -398,7 +399,7 @@ public sealed class MergeControlTests
     }
 
     private static ClusterController Controller(StoreCluster cluster) =>
-        cluster.Nodes.Values.Single(n => n.Meta is { Controller.IsActive: true }).Meta!.Controller;
+        cluster.Nodes.Values.Single(n => n.Control is { Controller.IsActive: true }).Control!.Controller;
 
     private static StoreCluster Start(int nodes, int groups, ulong seed = 1, ControllerOptions? options = null)
     {
@@ -409,7 +410,7 @@ public sealed class MergeControlTests
             Groups = groups,
             Controller = options ?? Options,
         });
-        cluster.RunUntil(() => cluster.Nodes.Values.Any(n => n.Meta!.Controller.IsActive), Seconds(20),
+        cluster.RunUntil(() => cluster.Nodes.Values.Any(n => n.Control!.Controller.IsActive), Seconds(20),
             "there is a controller");
         return cluster;
     }

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.State;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>How a node sends what a frozen group has: one chunk at a time, again when nothing comes back.</summary>
 public sealed class MergeCourierTests : IMergeNode

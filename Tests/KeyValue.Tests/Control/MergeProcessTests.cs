@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 using static Orleans.Raft.KeyValue.AdministrationStatus;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>What comes next in a merge, step by step, and what can never happen whatever gets lost.</summary>
 public sealed class MergeProcessTests

@@ -1,7 +1,7 @@
 using Orleans.Raft.Core;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>
 /// The real controller over two model groups, which keep only their merge state. Messages may be lost, duplicated and

@@ -1,6 +1,6 @@
 using Orleans.Raft.Core;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>Which reports the controller accepts; the heartbeat cases of TinyKV 3C.</summary>
 public sealed class MetaRegistryTests

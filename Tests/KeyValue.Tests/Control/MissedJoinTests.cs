@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 public sealed class MissedJoinTests
 {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests.Meta;
+namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>How a node finds the controller, wherever that has gone.</summary>
 public sealed class NodeAgentTests

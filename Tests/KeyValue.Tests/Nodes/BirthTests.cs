@@ -39,7 +39,7 @@ public sealed class BirthTests
         List<bool> ticking = [];
         _node.Create(Child, Id);
         Replica early = _cluster.Run(() => Replica.OpenAsync(_node, _node.FindOwn(Child)!, Lane));
-        early.SetTicking = ticking.Add;
+        early.Silence.SetTicking = ticking.Add;
         _node.StartSplitOffReplica(Id, Base(), isBesideLeader: false);
         Assert.False(_node.Adopt(early));
         _cluster.RunUntil(() => early.IsAsleep, Seconds(5), "it has stopped");

@@ -1,5 +1,5 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue.Tests.Meta;
+using Orleans.Raft.KeyValue.Tests.Control;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

@@ -140,7 +140,8 @@ public sealed class RequestJoinerTests
     private RequestJoiner NewCombiner(RequestJoinerOptions? options = null) =>
         new(_target, options ?? new RequestJoinerOptions(), _scheduler);
 
-    private Task<GroupReply> Start(RequestJoiner combiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
+    private Task<GroupReply> Start(
+        RequestJoiner combiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
         GroupId? group = null) =>
         _scheduler.Start(() => combiner.ExecuteAsync(group ?? Group, new GroupRequest(kind, batch)));
 

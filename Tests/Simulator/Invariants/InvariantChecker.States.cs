@@ -136,7 +136,7 @@ internal sealed partial class InvariantChecker
     {
         foreach ((NodeName name, StoreNode node) in cluster.Nodes)
         {
-            if (node.Meta?.Controller is not { IsActive: true, Registry: { } registry }) continue;
+            if (node.Control?.Controller is not { IsActive: true, Registry: { } registry }) continue;
             foreach (GroupDescriptor told in registry.Groups.Values.Select(entry => entry.Descriptor))
             {
                 if (_map.TryGetValue(told.Group, out (MetaRegistry Registry, GroupDescriptor Group) before)

@@ -61,8 +61,8 @@ internal static class Rest
 
     private static string? ProblemOfController(StoreCluster cluster, InvariantChecker invariants)
     {
-        StoreNode? node = cluster.Nodes.Values.FirstOrDefault(node => node.Meta?.Controller.IsActive == true);
-        if (node?.Meta!.Controller.Registry is not { } registry) return "no controller is active";
+        StoreNode? node = cluster.Nodes.Values.FirstOrDefault(node => node.Control?.Controller.IsActive == true);
+        if (node?.Control!.Controller.Registry is not { } registry) return "no controller is active";
         foreach (GroupDescriptor group in invariants.Groups)
         {
             GroupEntry? known = registry.Groups.GetValueOrDefault(group.Group);

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Checks callers' arguments before anything is sent.</summary>
-internal static class Arguments
+internal static class ArgumentChecks
 {
     public static void CheckKey(ReadOnlyMemory<byte> key, ColumnFamily family, StoreLimits limits)
     {

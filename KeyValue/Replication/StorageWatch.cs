@@ -4,18 +4,34 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Checks that this replica still owns its storage, if another process can take it over. Claims about the present, that
-/// the replica still leads or still follows its leader, wait for that check. Other promises need none: they rest on a
-/// fenced write, and sending one late is no worse than a network delay. Belongs to the replica's turn.
+/// Checks that the replica's storage answers in time, and that no other process has taken it over. Belongs to the
+/// replica's turn.
 /// </summary>
-internal sealed class StorageConfirmation(Replica replica)
+/// <remarks>
+/// If a takeover is possible, the replica waits for a check before it claims that it still leads or still follows its
+/// leader. Other promises need no check: they rest on a fenced write, and sending one late is like a network delay.
+/// </remarks>
+internal sealed class StorageWatch(Replica replica)
 {
-    // The newest reply for each leader that asked: it includes what the earlier ones said.
+    // The newest reply to each leader. It makes earlier replies unnecessary.
     private readonly List<OutboundMessage> _replies = [];
 
     // The newest round that this leader has not confirmed itself; 0: none.
     private ulong _round;
     private bool _isAsking;
+
+    /// <summary>Says what is wrong with the disk; null while it answers in time.</summary>
+    public string? Stall { get; private set; }
+
+    /// <summary>Makes a leader step down if its disk hangs. Its heartbeats would otherwise hold up the group.</summary>
+    public void Tick()
+    {
+        string? stall = replica.Host.DescribeStall();
+        if (stall is not null && Stall is null)
+            ReplicaLog.Stalled(replica.Logger, replica.Host.Name, replica.Group, replica.Id, stall);
+        Stall = stall;
+        if (stall is not null && replica.Core.Role == Role.Leader) replica.Core.StepDown(replica.Now);
+    }
 
     public void HoldReply(in OutboundMessage reply)
     {
@@ -26,9 +42,7 @@ internal sealed class StorageConfirmation(Replica replica)
 
     public void HoldRound(ulong round) => _round = round;
 
-    /// <summary>
-    /// Asks the storage once for everything that waits; what comes meanwhile waits for the next question.
-    /// </summary>
+    /// <summary>Starts one check for all held replies and rounds. Later ones wait for the next check.</summary>
     public void Ask()
     {
         if (_isAsking || replica.StopReason is not null) return;

@@ -1,0 +1,40 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+internal static partial class ControlLog
+{
+    [LoggerMessage(90, LogLevel.Information, "{Node}: controls the cluster in {Term}, {Rows} rows read")]
+    public static partial void TookOver(ILogger logger, NodeName node, Term term, int rows);
+
+    [LoggerMessage(91, LogLevel.Information, "{Node}: {Decision}")]
+    public static partial void Decided(ILogger logger, NodeName node, string decision);
+
+    [LoggerMessage(92, LogLevel.Information, "{Node}: {Joined} joins with store {Store}")]
+    public static partial void Joined(ILogger logger, NodeName node, NodeName joined, StoreId store);
+
+    [LoggerMessage(93, LogLevel.Information, "{Node}: {Order}: {Result}")]
+    public static partial void Obeyed(ILogger logger, NodeName node, string order, string result);
+
+    [LoggerMessage(
+        94, LogLevel.Information, "{Node}: all nodes run version {Program} or later: the cluster's level is {Level} "
+        + "from now on, and older versions cannot take part any more")]
+    public static partial void LevelRises(ILogger logger, NodeName node, int level, string program);
+
+    [LoggerMessage(97, LogLevel.Critical, "{Node}: cannot control the cluster: {Reason}")]
+    public static partial void Failed(ILogger logger, Exception failure, NodeName node, string reason);
+
+    [LoggerMessage(95, LogLevel.Warning, "{Node}: {Joining} may not join: {Reason}")]
+    public static partial void JoinRefused(ILogger logger, NodeName node, NodeName joining, string reason);
+
+    [LoggerMessage(98, LogLevel.Critical, "{Node}: was removed from the cluster, says {Told}: it serves nothing any "
+        + "more, and its replicas go. Stop it; to use it again, start it with an empty data directory")]
+    public static partial void Dismissed(ILogger logger, NodeName node, NodeName told);
+
+    [LoggerMessage(99, LogLevel.Error, "{Node}: work for the controller ended early: {Reason}")]
+    public static partial void WorkFailed(ILogger logger, Exception failure, NodeName node, string reason);
+
+    [LoggerMessage(96, LogLevel.Error, "{Node}: the cluster's nodes could not be recorded: {Reason}")]
+    public static partial void NotRecorded(ILogger logger, Exception failure, NodeName node, string reason);
+}

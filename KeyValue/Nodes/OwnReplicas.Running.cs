@@ -1,0 +1,47 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Gives the open replicas their ticks and their share of memory.</content>
+internal sealed partial class OwnReplicas
+{
+    private readonly Alarms _alarms = new();
+    private bool _wasTroubled;
+    private long _logBytes;
+
+    /// <summary>Whether all replicas here together keep more of their logs in memory than
+    /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
+    public bool HasLongLogs => Interlocked.Read(ref _logBytes) > options.Replica.NodeLogBytes;
+
+    /// <summary>Each replica's share of that limit.</summary>
+    public long LogBytesShare => options.Replica.NodeLogBytes / Math.Max(1, _open.Count);
+
+    public void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
+
+    /// <summary>Ticks the replicas that are awake or whose alarm is due. One caller at a time.</summary>
+    /// <param name="isTroubled">
+    /// Whether the disk is stalled or has failed. Even silent replicas must learn when that starts and ends.
+    /// </param>
+    public void Tick(TimeSpan now, bool isTroubled)
+    {
+        foreach (Replica replica in TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
+        foreach (Replica replica in _alarms.Due(now)) replica.Tick();
+        _wasTroubled = isTroubled;
+    }
+
+    public void SetAlarm(Replica replica, TimeSpan? time) => _alarms.Set(replica, time);
+
+    /// <summary>A replica was opened, or fell asleep, or woke.</summary>
+    public void NoteAsleep(Replica replica)
+    {
+        // The opening and the first turn may both call this. With the lock, the host hears the newer state last.
+        lock (nodeLock)
+        {
+            if (replica.Silence.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);
+            else _open.UpdateAwake(replica);
+        }
+    }
+
+    private Replica[] TakeAwake(bool all)
+    {
+        lock (nodeLock) return all ? [.. _open.All.Where(replica => replica.StopReason is null)] : _open.Awake;
+    }
+}
