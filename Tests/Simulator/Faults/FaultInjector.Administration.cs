@@ -16,12 +16,6 @@ internal sealed partial class FaultInjector
     private readonly SortedSet<NodeName> _leaving = [];
     private int _joined;
 
-    // The node that is lost and never comes back.
-    private NodeName? _dead;
-
-    // The node that is coming back with an empty disk.
-    private NodeName? _replacing;
-
     /// <summary>Nodes that stay.</summary>
     private NodeName[] Staying => [.. _cluster.AllNames.Where(name => !_leaving.Contains(name) && name != Lost)];
 
@@ -31,7 +25,7 @@ internal sealed partial class FaultInjector
         Note(fault, $"at {key}");
         NodeName? full = random.Next(2) == 0 ? CrowdOutChild(key, random) : null;
         TimeSpan wait = TimeSpan.FromMilliseconds(random.Next(200, 1500));
-        Follow(fault, async () =>
+        _outcomes.Follow(fault, async () =>
         {
             bool isDone = await _administrator.TryAsync(new SplitRequest(Operation.Bytes(key)));
             if (full is not { } name) return isDone;
@@ -73,7 +67,7 @@ internal sealed partial class FaultInjector
         if (groups.Count < 2) return false;
         int left = random.Next(groups.Count - 1);
         Note(fault, $"of {groups[left].Group} with {groups[left + 1].Group}");
-        Follow(fault, () => _administrator.TryAsync(
+        _outcomes.Follow(fault, () => _administrator.TryAsync(
             new MergeGroupsRequest(groups[left].Group, groups[left + 1].Group)));
         if (random.Next(3) == 0) return false;
         GroupId hit = random.Next(5) switch
@@ -123,7 +117,7 @@ internal sealed partial class FaultInjector
         if (places.Length == 0) return false;
         NodeName to = places[random.Next(places.Length)];
         Note(fault, $"of {group.Group} from {from.Node} to {to}");
-        Follow(fault, () => _administrator.TryAsync(new MoveReplicaRequest(group.Group, from.Node, to)));
+        _outcomes.Follow(fault, () => _administrator.TryAsync(new MoveReplicaRequest(group.Group, from.Node, to)));
         return false;
     }
 
@@ -132,7 +126,7 @@ internal sealed partial class FaultInjector
         if (AnyGroup(random) is not { } group) return false;
         NodeName to = group.Replicas[random.Next(group.Replicas.Count)].Node;
         Note(fault, $"of {group.Group} to {to}");
-        Follow(fault, () => _administrator.TryAsync(new TransferLeaderRequest(group.Group, to)));
+        _outcomes.Follow(fault, () => _administrator.TryAsync(new TransferLeaderRequest(group.Group, to)));
         return false;
     }
 
@@ -143,7 +137,7 @@ internal sealed partial class FaultInjector
         Note(fault, $"{name} joins");
         _cluster.StartJoiningNode(name);
         CalmDisk(name);
-        Follow(fault, () => _administrator.WaitUntilUpAsync(name));
+        _outcomes.Follow(fault, () => _administrator.WaitUntilUpAsync(name));
         return false;
     }
 
@@ -152,7 +146,7 @@ internal sealed partial class FaultInjector
         if (PickLeaving(random) is not { } name) return false;
         bool isRemoved = random.Next(2) == 0;
         Note(fault, $"{name} is drained");
-        Follow(fault, async () =>
+        _outcomes.Follow(fault, async () =>
         {
             bool isEmpty = await _administrator.TryAsync(new DrainNodeRequest(name));
             await _administrator.DelayAsync(fault.Lasting);
@@ -168,7 +162,7 @@ internal sealed partial class FaultInjector
     {
         if (PickLeaving(random) is not { } name) return false;
         Note(fault, $"{name} is removed");
-        Follow(fault, () => RemoveAsync(name));
+        _outcomes.Follow(fault, () => RemoveAsync(name));
         return false;
     }
 
@@ -177,14 +171,14 @@ internal sealed partial class FaultInjector
         if (!MayLoseDisk() || PickLeaving(random) is not { } name) return false;
         Note(fault, $"{name} dies for good");
         Destroy(name, fault);
-        _dead = name;
-        Follow(fault, async () =>
+        _loss.NoteDead();
+        _outcomes.Follow(fault, async () =>
         {
             await _administrator.DelayAsync(TimeSpan.FromSeconds(8 * random.NextDouble()));
             await _administrator.InsistAsync(new RemoveNodeRequest(name));
             _cluster.ForgetNode(name);
             _leaving.Remove(name);
-            Lost = _dead = null;
+            _loss.End();
             return true;
         });
         return false;
@@ -193,7 +187,7 @@ internal sealed partial class FaultInjector
     private bool SwitchBalanceOff(Fault fault)
     {
         Note(fault, "");
-        Follow(fault, async () =>
+        _outcomes.Follow(fault, async () =>
         {
             bool isOff = await _administrator.TryAsync(new SwitchBalanceRequest(On: false));
             await _administrator.DelayAsync(fault.Lasting);
@@ -237,7 +231,7 @@ internal sealed partial class FaultInjector
             _cluster.CrashNode(name);
             _cluster.ReplaceNode(name);
             CalmDisk(name);
-            Lost = null;
+            _loss.End();
         });
         // Some nodes may not know of the replacement yet. Once the node is back, an administrator may remove it for
         // good.
@@ -251,7 +245,7 @@ internal sealed partial class FaultInjector
             await _administrator.DelayAsync(TimeSpan.FromSeconds(0.5));
         }
         while (!_cluster.IsFormed(name) && _cluster.AllNames.Contains(name));
-        _replacing = null;
+        _loss.EndReplacement();
     }
 
     /// <summary>Runs an action between two steps. A node can be killed only while no task of the cluster
@@ -269,15 +263,14 @@ internal sealed partial class FaultInjector
 
     /// <summary>Whether each group has all its replicas, none of them on a disk that is gone.</summary>
     private bool MayLoseDisk() =>
-        Lost is null && _replacing is null && Staying.Length > FewestNodes - 1 && _invariants.IsWhole;
+        _loss.IsOver && Staying.Length > FewestNodes - 1 && _invariants.IsWhole;
 
     private void Destroy(NodeName name, Fault fault)
     {
         _cluster.CrashNode(name);
         _cluster.StopEarlier(name);
         _invariants.NoteDestroyed(name);
-        Lost = name;
-        LostBy = fault.Kind;
+        _loss.Begin(name, fault.Kind);
     }
 
     /// <summary>A node that the others can do without; null if there are too few.</summary>

@@ -13,7 +13,7 @@ internal sealed partial class FaultInjector
 
         void Interrupt(CommitUnderWay commit)
         {
-            Count(fault.Kind);
+            _outcomes.Count(fault.Kind);
             if (random.Next(2) == 0)
             {
                 Note(fault, $"a client dies before it sends {step}");
@@ -39,10 +39,11 @@ internal sealed partial class FaultInjector
         switch (random.Next(6))
         {
             case 0:
-                Repair(() => _administrator.TryAsync(new SplitRequest(key)));
+                _outcomes.Repair(() => _administrator.TryAsync(new SplitRequest(key)));
                 break;
             case 1 or 2 when groups.Count > 2:
-                Repair(() => _administrator.TryAsync(new MergeGroupsRequest(groups[right - 1].Group, groups[right].Group)));
+                _outcomes.Repair(() => _administrator.TryAsync(
+                    new MergeGroupsRequest(groups[right - 1].Group, groups[right].Group)));
                 break;
             case 3 when groups.Find(group => group.Contains(commit.DecidingKey)) is { } deciding:
                 HitLeader(fault, deciding.Group, random);

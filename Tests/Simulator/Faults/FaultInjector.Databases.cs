@@ -67,7 +67,7 @@ internal sealed partial class FaultInjector
             if (_cluster.EarlierOf(name) is not { Replaced.IsCompleted: true } || _cluster.IsPaused(name)) continue;
             _trace.Note($"the earlier opening of {name} stops");
             _cluster.StopEarlier(name);
-            Count(FaultKind.SecondOpening);
+            _outcomes.Count(FaultKind.SecondOpening);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed partial class FaultInjector
         Note(fault, $"the answer to the next commit of {victim} is lost");
         SimulatedDatabase database = _cluster.Databases[victim];
         database.FailNext(DatabaseQuestion.Flush, FailureMoment.AfterIt);
-        _failing.Add((fault, database, database.Broken));
+        _outcomes.ExpectFailure(fault, database, database.Broken);
         return false; // It counts when it happens.
     }
 

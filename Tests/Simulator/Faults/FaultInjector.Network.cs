@@ -1,14 +1,10 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
 /// <content>Faults of the network.</content>
 internal sealed partial class FaultInjector
 {
-    // How many faults cut a direction: it works again when the last of them ends.
-    private readonly Dictionary<(NodeName From, NodeName To), int> _cuts = [];
-
     private bool Isolate(Fault fault, Random random)
     {
         NodeName victim = Pick(random);
@@ -54,8 +50,8 @@ internal sealed partial class FaultInjector
             NodeName victim = cut[i];
             (NodeName, NodeName)[] directions = [.. BothWays([victim], _cluster.AllNames.ToArray())];
             int back = Array.IndexOf(mended, victim);
-            In(step * i, () => CutAll(directions));
-            In(fault.Lasting + step * back, () => MendAll(directions));
+            In(step * i, () => _network.CutAll(directions));
+            In(fault.Lasting + step * back, () => _network.MendAll(directions));
         }
         return true;
     }
@@ -77,37 +73,10 @@ internal sealed partial class FaultInjector
     private bool WorsenNetwork(Fault fault, Random random)
     {
         double share = 0.05 + 0.35 * random.NextDouble();
-        NetworkFaults faults = _cluster.Network.Faults;
-        switch (fault.Kind)
-        {
-            case FaultKind.Loss:
-                _cluster.Network.Faults = faults with { Loss = share };
-                _cluster.ClientLoss = share / 2;
-                break;
-            case FaultKind.Duplication: _cluster.Network.Faults = faults with { Duplication = share }; break;
-            default:
-                _cluster.Network.Faults = faults with
-                {
-                    LongTail = share / 2,
-                    LongTailMost = TimeSpan.FromMilliseconds(random.Next(100, 3000)),
-                };
-                break;
-        }
+        _network.Worsen(fault.Kind, share, random);
         Note(fault, $"of {share:P0} of the frames");
-        After(fault, () => EaseNetwork(fault.Kind));
+        After(fault, () => _network.Ease(fault.Kind));
         return true;
-    }
-
-    private void EaseNetwork(FaultKind kind)
-    {
-        NetworkFaults faults = _cluster.Network.Faults;
-        _cluster.Network.Faults = kind switch
-        {
-            FaultKind.Loss => faults with { Loss = _calmNetwork.Loss },
-            FaultKind.Duplication => faults with { Duplication = _calmNetwork.Duplication },
-            _ => faults with { LongTail = _calmNetwork.LongTail, LongTailMost = _calmNetwork.LongTailMost },
-        };
-        if (kind == FaultKind.Loss) _cluster.ClientLoss = _calmClientLoss;
     }
 
     private void CutWhile(Fault fault, (NodeName From, NodeName To)[] directions) =>
@@ -115,25 +84,8 @@ internal sealed partial class FaultInjector
 
     private void CutFor(TimeSpan lasting, (NodeName From, NodeName To)[] directions)
     {
-        CutAll(directions);
-        In(lasting, () => MendAll(directions));
-    }
-
-    private void CutAll((NodeName From, NodeName To)[] directions)
-    {
-        foreach ((NodeName from, NodeName to) in directions)
-        {
-            _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
-            _cluster.Network.Cut(from, to);
-        }
-    }
-
-    private void MendAll((NodeName From, NodeName To)[] directions)
-    {
-        foreach ((NodeName from, NodeName to) in directions)
-            if (--_cuts[(from, to)] == 0) _cluster.Network.Mend(from, to);
-        _trace.Note($"mended: {string.Join(' ', directions.Select(d => d.From).Distinct())} to "
-            + $"{string.Join(' ', directions.Select(d => d.To).Distinct())}");
+        _network.CutAll(directions);
+        In(lasting, () => _network.MendAll(directions));
     }
 
     private static IEnumerable<(NodeName From, NodeName To)> BothWays(

@@ -68,7 +68,7 @@ internal sealed partial class FaultInjector
         if (_cluster.Nodes.ContainsKey(moment.Victim) && moment.Victim != Lost)
         {
             Crash(moment.Fault, moment.Victim, moment.Loss);
-            Count(moment.Fault.Kind);
+            _outcomes.Count(moment.Fault.Kind);
         }
     }
 
@@ -131,7 +131,7 @@ internal sealed partial class FaultInjector
 
     private void ExpectRefusal(NodeName victim, Fault fault)
     {
-        _refusalIsDue = true;
+        _loss.ExpectRefusal();
         After(fault, () => StartIfDown(victim));
     }
 
@@ -180,7 +180,7 @@ internal sealed partial class FaultInjector
         Note(fault, $"the next {operation} in {where} of {victim} fails");
         SimulatedDisk disk = _cluster.Disks[victim];
         disk.FailNext(operation, where);
-        _failing.Add((fault, disk, disk.FailedOperations));
+        _outcomes.ExpectFailure(fault, disk, disk.FailedOperations);
         return false; // It counts when it happens.
     }
 
@@ -195,7 +195,7 @@ internal sealed partial class FaultInjector
         After(fault, () =>
         {
             disk.FreeBytes = null;
-            if (disk.WritesWithoutRoom > before) Count(fault.Kind);
+            if (disk.WritesWithoutRoom > before) _outcomes.Count(fault.Kind);
         });
         return false; // It counts if a write failed.
     }
@@ -242,7 +242,7 @@ internal sealed partial class FaultInjector
         GroupId group = replica.Group;
         Note(fault, $"a second instance of {group} opens on {victim}");
         StoreNode node = _cluster.Nodes[victim];
-        Follow(fault, async () =>
+        _outcomes.Follow(fault, async () =>
         {
             try
             {
@@ -270,7 +270,8 @@ internal sealed partial class FaultInjector
         if (others.Length == 0) return false;
         NodeName to = others[random.Next(others.Length)];
         Note(fault, $"{leader} hands {group} to {to}");
-        Follow(fault, async () => await _cluster.TransferLeadershipAsync(group, to) == TransferStatus.Started);
+        _outcomes.Follow(fault, async () =>
+            await _cluster.TransferLeadershipAsync(group, to) == TransferStatus.Started);
         return false; // It counts when the leader has begun with it.
     }
 
@@ -295,7 +296,7 @@ internal sealed partial class FaultInjector
         disk.ForgetFailures();
         _cluster.ClockOf(name).Rate = 1;
         // ReplaceAsync restarts a node that is refused during its replacement.
-        if (name != Lost && name != _replacing) _cluster.StartFailure.Remove(name);
+        if (name != Lost && name != _loss.Replacing) _cluster.StartFailure.Remove(name);
     }
 
     private static string Describe(CrashLoss loss) => loss switch

@@ -30,10 +30,10 @@ internal sealed partial class FaultInjector
         Destroy(victim, fault);
         _cluster.Disks[victim] = copy;
         CalmDisk(victim);
-        _refusalIsDue = true;
+        _loss.ExpectRefusal();
         // This must happen before another node joins, because a new node cannot recognize the copy.
         In(TimeSpan.FromMilliseconds(50), () => StartIfDown(victim));
-        Count(fault.Kind);
+        _outcomes.Count(fault.Kind);
     }
 
     /// <summary>Whether all other nodes have durably recorded the node's start after the copy was made.</summary>

@@ -16,33 +16,19 @@ internal sealed partial class FaultInjector
     private readonly Workload _workload;
     private readonly ClientProcesses _clients;
     private readonly Action<string> _violated;
-    private readonly Queue<Fault> _coming;
-    private readonly PriorityQueue<Action, (TimeSpan At, int Number)> _ends = new();
-    private readonly SortedDictionary<FaultKind, int> _counts = [];
+    private readonly FaultTimeline _timeline;
+    private readonly FaultOutcomes _outcomes;
+    private readonly NetworkDamage _network;
+    private readonly DiskLoss _loss = new();
+
     // Nodes that stopped after a disk failure and will be restarted.
     private readonly SortedSet<NodeName> _restarting = [];
 
     // How many operations a node's disk had failed when it was last started.
     private readonly SortedDictionary<NodeName, long> _failedBefore = [];
 
-    // Background work of faults. A result of true means that the fault happened.
-    private readonly List<(Fault Fault, Running<bool> Work)> _begun = [];
-
-    // Faults that count once the number of failed operations of a disk or database has grown.
-    private readonly List<(Fault Fault, ISimulatedMedium Medium, long Before)> _failing = [];
-
-    // The node that lost its disk has yet to refuse to start.
-    private bool _refusalIsDue;
-
-    private readonly NetworkFaults _calmNetwork;
-    private readonly double _calmClientLoss;
     private readonly TimeSpan _calmDiskLatency;
-    private TimeSpan _start = TimeSpan.MaxValue / 2;
     private TimeSpan _lookAt;
-    private int _ending;
-
-    // The number of background jobs that must still end, such as the replacement of a disk.
-    private int _repairs;
 
     public FaultInjector(StoreCluster cluster, FaultSchedule schedule, SimulationTrace trace,
         InvariantChecker invariants, Workload workload, ClientProcesses clients, Action<string> violated,
@@ -58,51 +44,41 @@ internal sealed partial class FaultInjector
         _trace = trace;
         _clients = clients;
         _violated = violated;
-        _coming = new Queue<Fault>(schedule.Faults);
-        _calmNetwork = cluster.Network.Faults;
-        _calmClientLoss = cluster.ClientLoss;
+        _timeline = new FaultTimeline(cluster, schedule, invariants);
+        _outcomes = new FaultOutcomes(cluster, violated);
+        _network = new NetworkDamage(cluster, trace);
     }
 
     /// <summary>How often each kind really happened.</summary>
-    public IReadOnlyDictionary<FaultKind, int> Counts => _counts;
+    public IReadOnlyDictionary<FaultKind, int> Counts => _outcomes.Counts;
 
     /// <summary>The node whose disk is gone, until it is replaced or removed; one at a time.</summary>
-    public NodeName? Lost { get; private set; }
+    public NodeName? Lost => _loss.Node;
 
-    public FaultKind LostBy { get; private set; }
+    public FaultKind LostBy => _loss.Cause;
 
     /// <summary>How far monotonic clocks have jumped ahead, over all nodes.</summary>
     public TimeSpan ClockJumps { get; private set; }
 
     /// <summary>Whether all faults have happened and ended, and all remaining nodes are up.</summary>
-    public bool HasEnded => _coming.Count == 0 && _ends.Count == 0 && _begun.Count == 0 && _repairs == 0
+    public bool HasEnded => _timeline.IsEmpty && _outcomes.IsIdle
         && Lost is null && _cluster.AllNames.All(name => _cluster.IsFormed(name) && _cluster.EarlierOf(name) is null);
 
     /// <summary>What keeps <see cref="HasEnded"/> from being true, in words.</summary>
     public string DescribeOpen()
     {
-        IEnumerable<string> begun =
-            _begun.Select(begun => $"{begun.Fault.Number} {FaultSchedule.NameOf(begun.Fault.Kind)}");
         IEnumerable<string> down = _cluster.AllNames.Where(name => !_cluster.IsFormed(name)).Select(n => $"{n} is down");
         IEnumerable<string> doubled = _cluster.AllNames.Where(name => _cluster.EarlierOf(name) is not null)
             .Select(name => $"the earlier opening of {name} goes on");
-        return $"{string.Join(", ", begun.Concat(down).Concat(doubled))}; {_repairs} repairs, "
-            + $"lost {Lost?.ToString() ?? "none"}";
+        return $"{string.Join(", ", _outcomes.DescribeBegun().Concat(down).Concat(doubled))}; "
+            + $"{_outcomes.Repairs} repairs, lost {Lost?.ToString() ?? "none"}";
     }
 
     /// <summary>Starts the schedule's clock.</summary>
-    public void Begin() => _start = _cluster.Time.Now;
+    public void Begin() => _timeline.Start();
 
-    /// <summary>When the next fault begins or ends; null if none is left.</summary>
-    public TimeSpan? Next
-    {
-        get
-        {
-            TimeSpan? begin = _coming.TryPeek(out Fault? fault) ? _start + fault.At : null;
-            TimeSpan? end = _ends.TryPeek(out _, out (TimeSpan At, int Number) at) ? at.At : null;
-            return begin is null || end < begin ? end : begin;
-        }
-    }
+    /// <inheritdoc cref="FaultTimeline.Next"/>
+    public TimeSpan? Next => _timeline.Next;
 
     /// <summary>Does what is due.</summary>
     public void Step()
@@ -111,40 +87,19 @@ internal sealed partial class FaultInjector
         RestartFailedNodes();
         StopReplaced();
         CheckRefusal();
-        while (_ends.TryPeek(out Action? end, out (TimeSpan At, int Number) at) && at.At <= _cluster.Time.Now)
-        {
-            _ends.Dequeue();
-            end();
-            LookBeforeNext();
-        }
-        while (_coming.TryPeek(out Fault? fault) && _start + fault.At <= _cluster.Time.Now)
-        {
-            _coming.Dequeue();
-            Begin(fault);
-            LookBeforeNext();
-        }
+        _timeline.RunDue(Begin);
         CrashAtMoment();
-        CountBegun();
-        foreach (var failed in _failing.FindAll(failing => failing.Medium.FailedOperations > failing.Before))
-        {
-            _failing.Remove(failed);
-            Count(failed.Fault.Kind);
-        }
+        _outcomes.Collect();
     }
 
     /// <summary>Undoes everything at once; no further fault begins.</summary>
     public void HealAll()
     {
         _trace.Note("all faults end");
-        _coming.Clear();
         _moment = null;
         _clients.Trap = null;
-        _failing.Clear();
-        while (_ends.TryDequeue(out Action? end, out _))
-        {
-            end();
-            LookBeforeNext();
-        }
+        _outcomes.ForgetExpectedFailures();
+        _timeline.EndAll();
         foreach (NodeName name in _cluster.AllNames) RestoreNode(name);
         _cluster.Network.Heal();
         _cluster.Network.Faults = new NetworkFaults();
@@ -152,17 +107,11 @@ internal sealed partial class FaultInjector
         foreach (NodeName name in _cluster.AllNames) StartIfDown(name);
     }
 
-    /// <summary>Killing a node lets the others run for a moment. The checker must see their disks before the next fault
-    /// takes one of them away.</summary>
-    private void LookBeforeNext() => _invariants.Check();
-
     private void Begin(Fault fault)
     {
         var random = new Random(fault.Seed);
-        if (TryBegin(fault, random)) Count(fault.Kind);
+        if (TryBegin(fault, random)) _outcomes.Count(fault.Kind);
     }
-
-    private void Count(FaultKind kind) => _counts[kind] = _counts.GetValueOrDefault(kind) + 1;
 
     private bool TryBegin(Fault fault, Random random) => fault.Kind switch
     {
@@ -207,46 +156,12 @@ internal sealed partial class FaultInjector
         _ => throw new ArgumentOutOfRangeException(nameof(fault), fault.Kind, "an unknown kind of fault"),
     };
 
-    /// <summary>Starts background work. The fault counts if the work returns true.</summary>
-    private void Follow(Fault fault, Func<Task<bool>> work) => _begun.Add((fault, _cluster.Begin(work)));
-
-    /// <summary>Starts background work that must end before the run does.</summary>
-    private void Repair(Func<Task> work)
-    {
-        _repairs++;
-        _ = _cluster.Begin(async () =>
-        {
-            try
-            {
-                await work();
-                _repairs--;
-            }
-#pragma warning disable CA1031 // Every exception is reported as a violation.
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                _violated($"a repair failed: {failure}");
-            }
-        });
-    }
-
-    private void CountBegun()
-    {
-        foreach ((Fault fault, Running<bool> work) in _begun.FindAll(begun => begun.Work.HasEnded))
-        {
-            _begun.Remove((fault, work));
-            if (work.Failure is { } failure)
-                _violated($"fault {fault.Number} {FaultSchedule.NameOf(fault.Kind)}: {failure}");
-            else if (work.Result) Count(fault.Kind);
-        }
-    }
-
     private void Note(Fault fault, string what) =>
         _trace.Note($"fault {fault.Number} {FaultSchedule.NameOf(fault.Kind)}: {what}");
 
     private void After(Fault fault, Action end) => In(fault.Lasting, end);
 
-    private void In(TimeSpan time, Action end) => _ends.Enqueue(end, (_cluster.Time.Now + time, ++_ending));
+    private void In(TimeSpan time, Action end) => _timeline.In(time, end);
 
     /// <summary>One of the nodes that are up and have a disk, often one that leads a group; null if there is
     /// none.</summary>
@@ -287,7 +202,7 @@ internal sealed partial class FaultInjector
     private void StartIfDown(NodeName name)
     {
         if (_cluster.IsUp(name) || _cluster.StartFailure.ContainsKey(name)) return;
-        if (name == _dead || !_cluster.AllNames.Contains(name)) return;
+        if (name == _loss.Dead || !_cluster.AllNames.Contains(name)) return;
         _trace.Note($"{name} starts");
         _failedBefore[name] = _cluster.MediumOf(name).FailedOperations;
         _cluster.StartNode(name);
@@ -327,15 +242,13 @@ internal sealed partial class FaultInjector
         {
             if (name == Lost)
             {
-                if (!_refusalIsDue) continue;
-                _refusalIsDue = false;
+                if (!_loss.TryBeginReplacement()) continue;
                 _trace.Note($"{name} refuses to start: {failure.Message}");
                 _cluster.CrashNode(name);
-                _replacing = name;
-                Repair(() => ReplaceAsync(name));
+                _outcomes.Repair(() => ReplaceAsync(name));
                 continue;
             }
-            if (name == _replacing) continue;
+            if (name == _loss.Replacing) continue;
             if (IsExcused(name, failure))
             {
                 _trace.Note($"{name} could not start: {failure.Message}");
