@@ -59,11 +59,14 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     [Fact]
     public async Task Every_batch_of_a_bundle_is_checked()
     {
-        const byte Read = (byte)RequestKind.StaleRead;
-        IBundleGrain grain = Grains.GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
-        Assert.Equal(2, (await AnswerAsync(() => grain.ExecuteMany(Read, [1, 1], [[], []]))).Answers.Length);
-        await RequireRefusedAsync("meta group", AnswerAsync(() => grain.ExecuteMany(Read, [1, 0], [[], []])));
-        await RequireRefusedAsync("unknown format", AnswerAsync(() => grain.ExecuteMany(Read, [1, 0], [[]])));
+        IHost client = await cluster.ConnectWithoutTimeoutsAsync();
+        IBundleGrain grain = client.Get<IGrainFactory>().GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
+        Assert.Equal(2, (await ReadAsync([1, 1], [[], []])).Answers.Length);
+        await RequireRefusedAsync("meta group", ReadAsync([1, 0], [[], []]));
+        await RequireRefusedAsync("unknown format", ReadAsync([1, 0], [[]]));
+
+        Task<BundleReplyMessage> ReadAsync(uint[] groups, byte[][] batches) =>
+            grain.ExecuteMany((byte)RequestKind.StaleRead, groups, batches).WaitAsync(RaftTestCluster.Deadline);
     }
 
     [Fact]
@@ -99,15 +102,6 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     }
 
     Task<string> IEchoObserver.Ask() => Task.FromResult("here");
-
-    /// <summary>Waits for an answer of a method whose own timeout is too short for a busy machine.</summary>
-    private static async Task<T> AnswerAsync<T>(Func<Task<T>> send)
-    {
-        Task<T>? call = null;
-        await RaftTestCluster.WaitAsync("the silo answers",
-            async () => await Record.ExceptionAsync(() => call = send()) is not TimeoutException);
-        return await call!;
-    }
 
     private static async Task RequireRefusedAsync(string name, Task call)
     {

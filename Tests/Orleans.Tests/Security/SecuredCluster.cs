@@ -51,19 +51,33 @@ public sealed class SecuredCluster : IAsyncLifetime
 
     /// <summary>Connects to the first gateway, with one attempt.</summary>
     internal Task<IHost> ConnectAsync(Action<OrleansRaftClientSecurityOptions> security) =>
-        StartAsync(client => client.UseGatewayHosts($"127.0.0.1:{Gateways[0]}").UseOrleansRaftSecurity(security)
+        StartAsync(client => UseGateway(client, Gateways[0]).UseOrleansRaftSecurity(security));
+
+    /// <summary>
+    /// Connects with the token for data. Calls wait for their answers even if their methods have a timeout, because the
+    /// timer by which Orleans ends calls never fires.
+    /// </summary>
+    internal Task<IHost> ConnectWithoutTimeoutsAsync() => StartAsync(client => UseGateway(client, Gateways[0])
+        .UseOrleansRaftSecurity(security => Authority.Equip(security, "shop").Token = DataToken)
+        .Configure<ClientMessagingOptions>(messaging => messaging.DropExpiredMessages = false)
+        .ConfigureServices(services =>
+            services.AddKeyedSingleton<TimeProvider>(TimeProviderNames.Messaging, new StoppedTimers())));
+
+    internal static IClientBuilder UseGateway(IClientBuilder client, int port) =>
+        client.UseGatewayHosts($"127.0.0.1:{port}")
             .Configure<ClusterOptions>(cluster => cluster.ClusterId = "orleans-raft")
-            .UseConnectionRetryFilter((_, _) => Task.FromResult(false)));
+            .UseConnectionRetryFilter((_, _) => Task.FromResult(false));
+
+    /// <summary>A client whose deadlines are long enough for a busy machine.</summary>
+    internal static IHostBuilder PatientClient(Func<IClientBuilder, IClientBuilder> configure) =>
+        new HostBuilder().UseOrleansClient(client => configure(client)
+            .Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = RaftTestCluster.Deadline)
+            .AddOrleansRaftClient(options =>
+                (options.Client, options.StatusTimeout) = (RaftTestCluster.Patient, RaftTestCluster.Deadline)));
 
     private async Task<IHost> StartAsync(Func<IClientBuilder, IClientBuilder> configure)
     {
-        IHost host = new HostBuilder().ConfigureLogging(logging => logging.AddProvider(Log))
-            .UseOrleansClient(client => configure(client)
-                .Configure<ConnectionOptions>(connections =>
-                    connections.OpenConnectionTimeout = RaftTestCluster.Deadline)
-                .AddOrleansRaftClient(options =>
-                    (options.Client, options.StatusTimeout) = (RaftTestCluster.Patient, RaftTestCluster.Deadline)))
-            .Build();
+        IHost host = PatientClient(configure).ConfigureLogging(logging => logging.AddProvider(Log)).Build();
         try
         {
             await host.StartAsync().WaitAsync(RaftTestCluster.Deadline);
@@ -86,6 +100,12 @@ public sealed class SecuredCluster : IAsyncLifetime
         Authority.Equip(security, $"silo-{i}");
         (security.AdminToken, security.AdminNames, security.DataTokenFile) = (AdminToken, "ops.example", DataTokenFile);
     }).Services.AddSingleton<ILoggerProvider>(Log));
+
+    private sealed class StoppedTimers : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
 }
 
 [CollectionDefinition(nameof(SecuredCluster))]

@@ -1,11 +1,13 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
@@ -118,26 +120,32 @@ public sealed class SecuritySettingsTests : IDisposable
             "--log-segment", "1", "--tls-cert", tls.TlsCert!, "--tls-key", tls.TlsKey!, "--tls-ca", _authority.Ca,
             "--tls-silo-names", "silo-1", "--tls-optional-client-cert", "--admin-token-file", token);
         Assert.Equal("ready a", await silo.ReadLineAsync());
+        await WaitForControllerAsync(ports[1]);
         string[] kv = ["--gateways", $"127.0.0.1:{ports[1]}", "--tls-ca", _authority.Ca, "--tls-silo-names", "silo-1"];
 
-        Assert.StartsWith("ERR AccessDenied: balance: The silo refused", await AnswerAsync([.. kv, "balance", "off"]));
-        Assert.Contains("OK", await AnswerAsync([.. kv, "--token-file", token, "balance", "off"]));
+        Assert.StartsWith("ERR AccessDenied: balance: The silo refused", await RunKvAsync([.. kv, "balance", "off"]));
+        Assert.Contains("OK", await RunKvAsync([.. kv, "--token-file", token, "balance", "off"]));
         Assert.Contains($"certificate_end={TestAuthority.EndAfter(100):yyyy-MM-dd}",
-            await AnswerAsync([.. kv, "status"]));
+            await RunKvAsync([.. kv, "status"]));
     }
 
     public void Dispose() => _authority.Dispose();
 
-    /// <summary>Waits for the silo's answer. The deadlines of kv itself are too short for a busy machine.</summary>
-    private static async Task<string> AnswerAsync(string[] arguments)
+    private static async Task<string> RunKvAsync(string[] arguments)
     {
-        string answer = "";
-        await RaftTestCluster.WaitAsync("kv gets an answer", async () =>
-        {
-            (_, string output, string errors) = await ProgramProcess.RunAsync("Client", arguments);
-            answer = output + errors;
-            return !answer.Contains("ERR Start") && !answer.Contains("ERR Unavailable");
-        });
-        return answer;
+        (_, string output, string errors) = await ProgramProcess.RunAsync("Client", arguments);
+        return output + errors;
+    }
+
+    /// <summary>Waits until the controller answers over TLS, which can take longer than kv waits.</summary>
+    private async Task WaitForControllerAsync(int gateway)
+    {
+        using IHost host = SecuredCluster.PatientClient(client => SecuredCluster.UseGateway(client, gateway)
+            .UseOrleansRaftSecurity(security => security.TlsCa = _authority.Ca)).Build();
+        await host.StartAsync().WaitAsync(RaftTestCluster.Deadline);
+        IClusterAdministration administration = host.Get<IClusterAdministration>();
+        Assert.Equal(AdministrationStatus.Done, (await administration.AdministerAsync(new ListNodesRequest())).Status);
+        Assert.Single((await administration.GetStatusAsync()).Nodes);
+        await host.StopAsync();
     }
 }
