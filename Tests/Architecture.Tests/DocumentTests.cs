@@ -87,7 +87,7 @@ public sealed partial class DocumentTests
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex InBackticks();
 
-    /// <summary>What the sources below <c>Tests</c> declare.</summary>
+    /// <summary>The tests, test classes and source files below <c>Tests</c>.</summary>
     private sealed partial class TestSources
     {
         private readonly HashSet<string> _files = [];
@@ -123,7 +123,7 @@ public sealed partial class DocumentTests
             }
         }
 
-        // Fact and Theory, and those that skip a test where the machine lacks something.
+        // Matches Fact, Theory, and the attributes that skip a test if the machine lacks something.
         [GeneratedRegex(@"^\[\w*(?:Fact|Theory)\b")]
         private static partial Regex TestAttribute();
 

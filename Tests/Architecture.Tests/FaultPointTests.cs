@@ -4,13 +4,14 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Deliberate bugs are for tests alone: nobody else can name one, let alone switch it on.</summary>
+/// <summary>Checks that only tests can name a deliberate bug or switch it on.</summary>
 public sealed partial class FaultPointTests
 {
     private const BindingFlags All = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance
         | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-    // Test suites besides; and those to which the points are passed down from the node's options.
+    // These assemblies may see internals, in addition to the test suites. The list includes the projects that receive
+    // fault points from the node's options.
     private static readonly string[] Friends =
     [
         "Orleans.Raft.Testing", "Orleans.Raft.Simulator", "Orleans.Raft.Mutations", "Orleans.Raft.Fuzz",
@@ -46,7 +47,8 @@ public sealed partial class FaultPointTests
         {
             string text = File.ReadAllText(file);
             asked += Asks().Count(text);
-            // To name a point is to ask for it, and what is passed down is what somebody else was given.
+            // The product may name a fault point only to ask whether it is on. It may pass on only the fault points
+            // that it was given.
             Assert.True(Names().Count(text) == Asks().Count(text),
                 $"{file} names a fault point, but not to ask for it");
             Assert.False(Makes().IsMatch(text), $"{file} makes fault points: {Makes().Match(text).Value}");
@@ -68,7 +70,8 @@ public sealed partial class FaultPointTests
     [InlineData("KeyValue", "Storage")]
     [InlineData("Storage.PostgreSql", "Raft")]
     [InlineData("Storage.PostgreSql", "Storage", "Storage/Journal")]
-    public void Of_the_internals_below_only_the_fault_points_are_used(string user, string used, string? shared = null)
+    public void An_assembly_uses_no_internals_of_a_lower_one_except_the_fault_points(
+        string user, string used, string? shared = null)
     {
         HashSet<string> sharedTypes = shared is null ? [] : [.. Repository.Sources(shared)
             .SelectMany(file => Types().Matches(File.ReadAllText(file))).Select(match => match.Groups[1].Value)];

@@ -1,15 +1,15 @@
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Folders stand on floors: a file uses only what is on its own folder's floor or below.</summary>
+/// <summary>Checks the order of folders, called floors. A file may use only its own floor and lower ones.</summary>
 public sealed class FloorTests
 {
     /// <summary>The store's folders, the lowest first.</summary>
     private static readonly string[] Store =
     [
-        "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its words.
+        "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its types.
         "Requests", "Transport", "Liveness", "Replication",                      // One replica.
         "Space", "Formation", "Placement", "Control", "Recovery", "Nodes",       // The cluster.
-        "Routing", "Client", "Maintenance",                                      // What applications call.
+        "Routing", "Client", "Maintenance",                                      // Called by applications.
     ];
 
     public static TheoryData<string> Projects => [.. Repository.ProjectFolders()];
@@ -20,7 +20,8 @@ public sealed class FloorTests
     {
         FolderUses uses = FolderUses.Of(project);
         string[] folders = [.. uses.Folders];
-        // Of a circle every use is part; those between folders that hardly use each other are the ones to remove.
+        // Every use in a cycle is listed. Pairs of folders with the fewest uses come first, because those uses are the
+        // ones to remove.
         string[] found =
         [
             .. from user in folders

@@ -4,10 +4,10 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Which folders of a project name types of which others. The project's own folder counts as one, too.</summary>
+/// <summary>Finds which folders of a project use each other's types. The project's root counts as a folder.</summary>
 internal sealed class FolderUses
 {
-    // What other projects declare stays unresolved: only the project's own types matter here.
+    // Types of other projects stay unresolved, because only this project's types matter here.
     private static readonly MetadataReference[] Framework =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
@@ -43,7 +43,7 @@ internal sealed class FolderUses
 
     public IEnumerable<string> Folders => _uses.Keys.SelectMany(pair => new[] { pair.User, pair.Used }).Distinct().Order();
 
-    /// <summary>What the files of one folder use of another's; empty if nothing.</summary>
+    /// <summary>The uses that one folder's files make of another folder's types; empty if there are none.</summary>
     public IReadOnlyCollection<string> Between(string user, string used) =>
         _uses.TryGetValue((user, used), out SortedSet<string>? found) ? found : [];
 

@@ -40,7 +40,7 @@ public sealed class MethodLengthTests
         where lines > MaxLines
         select (span.Start.Line + 1, lines);
 
-    // A property that is one string, such as an SQL function, is text and no method.
+    // A property that is a single string, such as an SQL function, does not count as a method.
     private static bool IsMethod(SyntaxNode node) => node is BaseMethodDeclarationSyntax or AccessorDeclarationSyntax
         or GlobalStatementSyntax or ArrowExpressionClauseSyntax
         {

@@ -2,7 +2,7 @@ using System.Xml.Linq;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Holds the table of ARCHITECTURE.md: which project may reference which.</summary>
+/// <summary>Enforces the table in ARCHITECTURE.md that says which project may reference which.</summary>
 public class ReferenceTableTests
 {
     private static readonly Dictionary<string, string[]> Allowed = new()
@@ -78,7 +78,7 @@ public class ReferenceTableTests
                 $"{project}/README.md is missing"));
     }
 
-    /// <summary>A project and all that its allowed references may reference.</summary>
+    /// <summary>A project and everything that it may reference, directly or indirectly.</summary>
     private static HashSet<string> Closure(string project)
     {
         var closure = new HashSet<string>();

@@ -3,10 +3,10 @@ using System.Reflection.PortableExecutable;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>What a built assembly uses of another one, as its metadata says.</summary>
+/// <summary>Reads from an assembly's metadata which types and members of another assembly it uses.</summary>
 internal static class References
 {
-    /// <summary>Types, and members of types, by name.</summary>
+    /// <summary>The names of the types and members that are used.</summary>
     public static HashSet<(string Type, string? Member)> Of(string assembly, string used)
     {
         using FileStream file = File.OpenRead(System.Reflection.Assembly.Load(assembly).Location);
@@ -29,7 +29,7 @@ internal static class References
         return found;
     }
 
-    // Null if it is of another assembly than the one that is asked for.
+    // The type's name; null if the type does not belong to the given assembly.
     private static string? NameOf(MetadataReader metadata, TypeReferenceHandle handle, string used)
     {
         TypeReference type = metadata.GetTypeReference(handle);

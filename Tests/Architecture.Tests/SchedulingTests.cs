@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>One owner of time and order: what the compiler is told to refuse, and what it cannot be told.</summary>
+/// <summary>
+/// Checks that code stays on the injected clock and scheduler. These tests cover the symbols that the compiler is told
+/// to ban, and the rules that it cannot enforce.
+/// </summary>
 public sealed partial class SchedulingTests
 {
     [Theory]
@@ -33,7 +36,7 @@ public sealed partial class SchedulingTests
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
     [InlineData("KeyValue", "ConfigureAwait", "Task.Run", "System.Threading.Timer", "System.Threading.Thread",
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
-    public void Clocks_threads_and_chance_of_their_own_are_banned(string project, params string[] symbols)
+    public void System_clocks_threads_and_randomness_are_banned(string project, params string[] symbols)
     {
         string projectFile = File.ReadAllText(Repository.PathOf($"{project}/{project}.csproj"));
         Assert.Contains("BannedSymbols.txt", projectFile, StringComparison.Ordinal);

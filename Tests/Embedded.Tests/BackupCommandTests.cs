@@ -2,7 +2,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Embedded.Tests;
 
-/// <summary>Backup files, with the embedded host.</summary>
+/// <summary>Tests backup files with the embedded host.</summary>
 public sealed class BackupCommandTests : ShellTests
 {
     private readonly TemporaryCluster _cluster = new();

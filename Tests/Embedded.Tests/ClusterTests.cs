@@ -180,7 +180,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_store_refuses_another_number_of_groups_than_it_was_formed_with()
+    public async Task A_store_refuses_a_different_number_of_groups_than_it_was_formed_with()
     {
         await _temporary.StartAsync();
         var refused =

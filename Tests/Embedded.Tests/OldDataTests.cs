@@ -37,7 +37,7 @@ public sealed class OldDataTests : IAsyncLifetime
         await cluster.Client.PutAsync("a001", "new");
         Assert.Equal(2, (await cluster.Client.ReadAsync("a001"))!.Version);
         rows = await RowsAsync(cluster);
-        // Whoever leads now began with another snapshot.
+        // Each replica began with a different snapshot, so check the rows under different leaders.
         foreach (NodeName node in new[] { new NodeName("node-1"), new NodeName("node-2"), new NodeName("node-3") })
         {
             await cluster.KillAsync(node);

@@ -34,7 +34,7 @@ public sealed class RepairTests : IAsyncLifetime
 
         foreach (string node in Lost) Directory.Move(FolderOf($".{node}"), FolderOf(node));
         await StartAsync();
-        // The controller or the remaining node refuses it, whichever knows first.
+        // The controller or the remaining node refuses node-1, whichever learns of its removal first.
         Assert.Matches("^new\nERR Refused: .*node-1 was (removed|expelled)",
             await RunAsync("get a\nstart node-1", exitCode: 1));
         foreach (string node in Lost) Directory.Delete(FolderOf(node), recursive: true);

@@ -59,7 +59,7 @@ public sealed class SharedDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_whose_name_was_chosen_shows_that_a_store_was_there()
+    public async Task The_folder_of_a_node_with_a_custom_name_counts_as_an_existing_store()
     {
         EmbeddedCluster cluster = await _temporary.StartAsync(options => options with { Nodes = 1, Groups = 1 });
         await cluster.AddAsync(new NodeName("attic"));

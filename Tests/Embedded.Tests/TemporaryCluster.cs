@@ -19,7 +19,7 @@ internal sealed class TemporaryCluster : IAsyncDisposable
     public async Task<EmbeddedCluster> StartAsync(Func<EmbeddedOptions, EmbeddedOptions>? change = null)
     {
         await StopAsync();
-        // Every test waits for elections, so these are the shortest timeouts that a busy machine can keep.
+        // Every test waits for elections, so use the shortest timeouts that still work on a busy machine.
         var options = new EmbeddedOptions
         {
             DataDirectory = Directory,

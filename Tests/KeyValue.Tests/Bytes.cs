@@ -38,7 +38,7 @@ internal static class Bytes
     }
 }
 
-/// <summary>Byte-wise order, written as plainly as can be.</summary>
+/// <summary>The simplest implementation of byte-wise order.</summary>
 internal sealed class NaiveByteOrder : IComparer<byte[]>
 {
     public static readonly NaiveByteOrder Instance = new();

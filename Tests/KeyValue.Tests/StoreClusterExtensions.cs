@@ -87,8 +87,7 @@ internal static class StoreClusterExtensions
         ? Bytes.Text(value.Span)
         : null;
 
-    /// <summary>Fences a replica as another opening does, without a younger replica that would speak in its
-    /// place.</summary>
+    /// <summary>Fences a replica as a second opening would, but starts no new instance.</summary>
     public static void FenceOnly(this StoreCluster cluster, NodeName node) =>
         cluster.Run(async () => await cluster.Nodes[node].Storage.OpenReplicaAsync(First,
             cluster.Nodes[node].Find(First)!.Id));

@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>What the simulated cluster does to its nodes: a fault that does not happen would prove nothing.</summary>
+/// <summary>Tests the simulated cluster's faults, because a fault without an effect would prove nothing.</summary>
 public class StoreClusterTests
 {
     [Fact]
@@ -47,7 +47,7 @@ public class StoreClusterTests
     }
 
     [Fact]
-    public void A_paused_node_answers_nobody_not_even_that_it_is_busy()
+    public void A_paused_node_gives_no_answer_not_even_Busy()
     {
         StoreCluster cluster = StoreCluster.Start(
             new StoreClusterOptions { Replica = new ReplicaOptions { MaxPendingRequests = 1 } });
@@ -74,7 +74,7 @@ public class StoreClusterTests
         cluster.Network.Sent = (_, to, _) => sent += to == paused ? 1 : 0;
         cluster.Network.Observed = (_, to, _) => delivered += to == paused ? 1 : 0;
         cluster.RunFor(Seconds(120));
-        // Those of the last millisecond are still under way.
+        // The frames of the last millisecond are still in flight.
         Assert.InRange(sent - SimulatedNetwork.MaxWaitingFrames - (cluster.Network.Dropped - dropped), 0, 2);
         Assert.True(cluster.Network.Dropped > dropped, "fewer frames came than may wait");
         Assert.Equal(0, delivered);
@@ -140,7 +140,7 @@ public class StoreClusterTests
         NodeName fast = cluster.Followers()[0];
         NodeName leader = cluster.Leader();
         cluster.RunFor(Seconds(1));
-        // Two minutes pass for it at once: it wants to know what became of its leader.
+        // The follower's clock jumps two minutes ahead, so it misses its leader and asks for pre-votes.
         int asked = 0;
         cluster.Network.Sent = (from, _, frame) =>
             asked += from == fast && Replication.LeadershipTests.Carries<PreVote>(frame) ? 1 : 0;
@@ -252,7 +252,7 @@ public class StoreClusterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_second_instance_is_opened_beside_the_first_which_only_its_fencing_stops(bool isLeader)
+    public void A_second_instance_opens_beside_the_first_and_only_fencing_stops_the_first(bool isLeader)
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -311,7 +311,7 @@ public class StoreClusterTests
         Assert.Equal(cluster.Leader(), younger.Leader);
         Assert.Equal(cluster.ReplicaOn(cluster.Leader()).Status.Commit, younger.Status.Commit);
         Assert.NotNull(older.StopReason);
-        // Alone it is ticked too: it misses its leader.
+        // The younger instance gets ticks too: once it is isolated, it begins to campaign.
         cluster.Isolate(node);
         cluster.RunFor(Seconds(5));
         Assert.Equal("pre-candidate", younger.Status.Role);

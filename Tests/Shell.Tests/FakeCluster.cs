@@ -249,7 +249,7 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
     private VersionedValue? Find(ColumnFamily family, ReadOnlyMemory<byte> key) =>
         _rows.GetValueOrDefault((family, key.ToArray()));
 
-    /// <param name="timeToLive">Stays as it is: no time passes here.</param>
+    /// <param name="timeToLive">Never decreases, because no time passes here.</param>
     private void Set(
         ColumnFamily family, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, TimeSpan? timeToLive = null)
     {

@@ -141,7 +141,7 @@ public sealed class ImportFileTests : ShellTests
     }
 
     [Fact]
-    public async Task The_encoding_bytes_is_refused_for_a_file_that_is_no_tsv()
+    public async Task The_encoding_bytes_is_refused_for_a_file_that_is_not_tsv()
     {
         File.WriteAllBytes(PathOf("rows.csv"), [.. "key,value\na,"u8, 0xE9, (byte)'\n']);
         string refused = await ExpectErrorAsync("BadOption", $"import {PathOf("rows.csv")} --encoding bytes");

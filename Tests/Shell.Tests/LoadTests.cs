@@ -54,8 +54,8 @@ public sealed class LoadTests
             Classes = 2,
             TimeProvider = time,
         };
-        // Operations take 3 ms and begin at 0, 3, ... 108 ms. Those from 12 to 105 count, and that of 108 ends too
-        // late.
+        // Operations take 3 ms and begin at 0, 3, ... 108 ms. Those that begin from 12 to 105 ms count. The last one
+        // ends too late.
         LoadResult result = await LoadGenerator.RunAsync(options, (_, number) =>
         {
             time.Advance(TimeSpan.FromMilliseconds(3));

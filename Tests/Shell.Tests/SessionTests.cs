@@ -102,7 +102,7 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
-    public async Task Health_is_no_part_of_the_output_of_status_unless_it_is_asked_for()
+    public async Task Status_prints_health_only_on_request()
     {
         var health = new NodeHealth("0.2.0")
         {

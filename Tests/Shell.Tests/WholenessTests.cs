@@ -44,7 +44,7 @@ public sealed class WholenessTests
     }
 
     [Fact]
-    public void All_keys_need_a_group_and_all_groups_as_many_replicas()
+    public void Every_key_needs_a_group_and_all_groups_need_the_same_number_of_replicas()
     {
         GroupReplicas low = new(new GroupDescriptor(s_group, [], [5], 1, 1, _places), _replicas);
         GroupReplicas high = new(new GroupDescriptor(new GroupId(2), [5], [], 1, 1, _places[..1]), _replicas);

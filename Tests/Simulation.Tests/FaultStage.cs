@@ -32,8 +32,7 @@ internal sealed class FaultStage
     /// <summary>The events, as the simulator prints them.</summary>
     public List<string> Events { get; } = [];
 
-    /// <summary>Lets time pass until something holds; fails if it does not in time, or if anything is violated
-    /// meanwhile.</summary>
+    /// <summary>Advances time until a condition holds. Fails on a timeout or a violated invariant.</summary>
     public void RunUntil(Func<bool> condition, double seconds, string what)
     {
         TimeSpan end = Cluster.Time.Now + TimeSpan.FromSeconds(seconds);
@@ -47,7 +46,7 @@ internal sealed class FaultStage
         Look();
     }
 
-    /// <summary>Fails if anything is violated.</summary>
+    /// <summary>Fails if an invariant is violated.</summary>
     public void Look()
     {
         _invariants.Check();

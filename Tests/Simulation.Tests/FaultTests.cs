@@ -16,7 +16,7 @@ public class FaultTests
     /// <summary>While a disk hangs, nothing is due between two ticks, which are 20 ms apart. In that time its replica
     /// can acknowledge an entry, and learn from the next writes that it was removed.</summary>
     [Fact]
-    public void A_replica_that_leaves_right_after_its_acknowledgement_was_seen_to_have_the_entry_on_disk()
+    public void The_checker_sees_the_durable_entry_of_a_replica_that_leaves_right_after_acknowledging_it()
     {
         var stage = new FaultStage(new StoreClusterOptions { Nodes = 4 });
         StoreCluster cluster = stage.Cluster;
@@ -122,7 +122,7 @@ public class FaultTests
         });
         StoreCluster cluster = stage.Cluster;
         NodeName name = cluster.Names[0];
-        // It has no room for a snapshot until it starts again.
+        // The node has no room for a snapshot until it restarts.
         for (int i = 0; i < 1000; i++)
             cluster.Disks[name].FailNext(DiskOperationKind.Write, "snapshots", DiskFailure.Full);
         KvClient client = cluster.CreateClient();

@@ -4,7 +4,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulation.Tests;
 
-/// <summary>A seed decides everything.</summary>
+/// <summary>Tests that the seed determines the whole run.</summary>
 public class ReplayTests
 {
     /// <summary>One seed uses disks, the other databases: see

@@ -4,7 +4,7 @@ using Xunit.Sdk;
 
 namespace Orleans.Raft.Simulation.Tests;
 
-/// <summary>The real store in virtual time under all faults, always the same seeds.</summary>
+/// <summary>Runs the real store in virtual time under all faults, with fixed seeds.</summary>
 public class FixedSeedTests(ITestOutputHelper output)
 {
     private const int FewestSeeds = 16;

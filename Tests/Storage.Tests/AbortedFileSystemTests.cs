@@ -5,8 +5,8 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Storage.Tests;
 
 /// <summary>
-/// The storage on an ext4 file system of its own. Its journal is aborted, as the kernel does after an error of the
-/// device. What is written from then on stays in memory, and only flushes report it.
+/// Tests the storage on its own ext4 file system. The test aborts the journal, as the kernel does after a device error.
+/// Later writes stay in memory, and only flushes report the error.
 /// </summary>
 public sealed class AbortedFileSystemTests
 {
@@ -31,7 +31,7 @@ public sealed class AbortedFileSystemTests
     }
 
     [Ext4Fact]
-    public async Task What_was_acknowledged_is_there_after_the_next_mount()
+    public async Task Acknowledged_data_is_there_after_the_next_mount()
     {
         await using Ext4FileSystem system = await Ext4FileSystem.MountAsync();
         await using (var disk = new LocalDisk(system.Folder))
@@ -76,7 +76,7 @@ internal sealed class Ext4FileSystem : IAsyncDisposable
 
     public string Folder => Path.Combine(_scratch, "mounted");
 
-    /// <summary>Why this machine cannot have one; null if it can.</summary>
+    /// <summary>Why this machine cannot mount such a file system; null if it can.</summary>
     public static string? FindProblem()
     {
         if (!OperatingSystem.IsLinux()) return "Only Linux has ext4.";
@@ -113,7 +113,7 @@ internal sealed class Ext4FileSystem : IAsyncDisposable
     /// <summary>Aborts the journal.</summary>
     public Task AbortAsync() => RunAsync("mount", "-o", "remount,abort", Folder);
 
-    /// <summary>What was not on the disk is lost.</summary>
+    /// <summary>Mounts the file system again, which loses all data that was not on the disk.</summary>
     public async Task RemountAsync()
     {
         await RunAsync("umount", Folder);

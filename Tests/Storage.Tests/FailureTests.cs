@@ -30,7 +30,7 @@ public sealed class FailureTests
         RequireClear(told, kind.ToString(), "log/", advice);
         Assert.Single(log.Lines, line => line.StartsWith("Critical", StringComparison.Ordinal));
         Assert.Equal(0ul, first.Observer.Durable);
-        Assert.Same(told, Assert.Single(second.Observer.Failures)); // It had nothing under way.
+        Assert.Same(told, Assert.Single(second.Observer.Failures)); // This replica had no write under way.
         Assert.Same(told, _machine.Storage.Status.Failure);
         Assert.All([first, second, silent], replica => Assert.False(replica.Storage.IsCurrent));
 
@@ -55,7 +55,7 @@ public sealed class FailureTests
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
-        _machine.Disk.FreeBytes = 20_000; // One more segment.
+        _machine.Disk.FreeBytes = 20_000; // Room for one more segment.
         ulong index = 0;
         while (replica.Observer.Failures.Count == 0 && index < 1000)
         {
@@ -72,8 +72,9 @@ public sealed class FailureTests
         Assert.True(_machine.OpenReplica(G1).State.Entries.Length >= (int)acknowledged);
     }
 
-    /// <summary>The disk may have been full only for a while: because of a snapshot that was given up, for
-    /// example.</summary>
+    /// <summary>
+    /// The disk may have been full only briefly, for example because of a snapshot that was given up.
+    /// </summary>
     [Fact]
     public void A_segment_that_found_no_room_is_made_when_it_is_needed()
     {
@@ -191,13 +192,13 @@ public sealed class FailureTests
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
-        replica.Write(Entries(1, 1, bytes: 200_000)); // In a segment of its own, which is not kept for later.
+        replica.Write(Entries(1, 1, bytes: 200_000)); // This entry gets its own segment, which is not reused.
         SnapshotFile file = _machine.WriteSnapshot(replica.Storage, Id(1), Content(10));
         _machine.Disk.FailNext(DiskOperationKind.Delete, "log/");
         _machine.Run(async () =>
         {
             Task recording = replica.Storage.RecordSnapshotAsync(file).AsTask();
-            await _machine.Storage.DisposeAsync(); // In the last batch, which removes the segment.
+            await _machine.Storage.DisposeAsync(); // Closes during the last batch, which removes the segment.
             Assert.True(recording.IsCompletedSuccessfully);
         });
         Assert.Equal(1, _machine.Disk.FailedOperations);

@@ -8,7 +8,7 @@ public sealed class FencingTests
     private readonly Machine _machine = new();
 
     [Fact]
-    public void Storage_behind_a_lock_is_confirmed_at_once_and_no_longer_once_it_was_closed()
+    public void Locked_storage_confirms_its_ownership_at_once_until_it_is_closed()
     {
         _machine.Open();
         Assert.False(_machine.Storage.NeedsConfirming);

@@ -16,7 +16,7 @@ public sealed class FileModeTests : IDisposable
     public void Dispose() => Directory.Delete(_scratch, recursive: true);
 
     [Fact]
-    public async Task Everything_that_is_made_is_readable_by_its_owner_alone()
+    public async Task New_files_and_directories_are_readable_only_by_their_owner()
     {
         if (OperatingSystem.IsWindows()) return;
         await UseAsync();
@@ -28,7 +28,7 @@ public sealed class FileModeTests : IDisposable
     }
 
     [Fact]
-    public async Task What_exists_keeps_its_mode_and_opens()
+    public async Task An_existing_store_keeps_its_file_modes_and_opens()
     {
         if (OperatingSystem.IsWindows()) return;
         await UseAsync();

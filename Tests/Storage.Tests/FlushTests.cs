@@ -4,10 +4,10 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>What was acknowledged is on the disk, whichever flush of a file or directory fails.</summary>
+/// <summary>Tests that acknowledged data is on the disk, whichever flush of a file or directory fails.</summary>
 public sealed class FlushTests
 {
-    /// <summary>What the storage reported as durable, and the last request that it got.</summary>
+    /// <summary>The state that the storage reported as durable, and the last request that it got.</summary>
     private sealed class Told
     {
         public byte[]? Formation { get; set; }
@@ -20,7 +20,7 @@ public sealed class FlushTests
     }
 
     [Fact]
-    public void Whichever_flush_fails_what_was_acknowledged_is_there_after_a_power_failure()
+    public void Acknowledged_data_survives_a_power_failure_whichever_flush_fails()
     {
         var failed = new SortedSet<string>();
         int flushes = 0;
@@ -32,9 +32,9 @@ public sealed class FlushTests
             new SortedSet<string> { "", "log", "log/.log", "log/.tmp", "snapshots", "snapshots/.tmp", "store.tmp" }, failed);
     }
 
-    /// <summary>A signal is no failure of the disk.</summary>
+    /// <summary>An interruption by a signal is not a disk failure.</summary>
     [Fact]
-    public void An_interrupted_flush_is_made_again_and_any_other_error_is_reported()
+    public void An_interrupted_flush_is_retried_and_any_other_error_is_reported()
     {
         int calls = 0;
         Assert.Equal(0, UnixSystemCalls.Repeat(7, Interrupted));

@@ -4,8 +4,10 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>Batches with right checksums and impossible content, found by <c>Tests/Fuzz</c>: recovery must refuse them,
-/// and end.</summary>
+/// <summary>
+/// Tests batches with valid checksums but impossible content, found by <c>Tests/Fuzz</c>. Recovery must refuse them and
+/// must not hang.
+/// </summary>
 public sealed class ForgedLogTests
 {
     private static readonly StoreId Store = new(new Guid(1, 2, 3, new byte[8]));
@@ -14,7 +16,7 @@ public sealed class ForgedLogTests
     [InlineData(0)]
     [InlineData(2)]
     [InlineData(ulong.MaxValue)]
-    public void A_batch_that_needs_none_of_the_segments_up_to_its_own_is_refused(ulong firstSegment)
+    public void A_batch_whose_first_needed_segment_is_impossible_is_refused(ulong firstSegment)
     {
         SimulatedDisk disk = Disk((1, [Batch(new BatchHeader(1, 7, firstSegment, IsSeal: false), _ => { })]));
         AssertRefused(disk, offset: 64);
@@ -31,7 +33,7 @@ public sealed class ForgedLogTests
     [Theory]
     [InlineData(1UL << 63)]
     [InlineData(ulong.MaxValue)]
-    public void An_index_from_which_nothing_could_count_on_is_refused(ulong index)
+    public void An_index_that_could_overflow_is_refused(ulong index)
     {
         AssertRefused(Disk((1, [Batch(new BatchHeader(1, 1, 1, IsSeal: false), buffer =>
         {

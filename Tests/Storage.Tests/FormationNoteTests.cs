@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>Tests that a note on the formation record is kept, in a form that version 0.1.0 passes over.</summary>
+/// <summary>Tests that a note on the formation record is kept, in a form that version 0.1.0 ignores.</summary>
 public sealed class FormationNoteTests
 {
     private static readonly byte[] s_record = Content(200);

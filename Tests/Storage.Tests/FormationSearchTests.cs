@@ -22,10 +22,10 @@ public sealed class FormationSearchTests
         Assert.True(busy.Missing > 0, "no segment was removed between the listing and the reading");
     }
 
-    /// <summary>A disk to which the log goes on writing before each file is opened here.</summary>
+    /// <summary>A disk that lets the log write more each time before it opens a file.</summary>
     private sealed class BusyDisk(IDisk disk, Action write) : IDisk
     {
-        /// <summary>How many files were gone when they were to be opened.</summary>
+        /// <summary>How many files were already gone when the search tried to open them.</summary>
         public int Missing { get; private set; }
 
         public string Description => disk.Description;

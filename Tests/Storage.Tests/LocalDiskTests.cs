@@ -5,7 +5,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>The same storage on real files.</summary>
+/// <summary>Tests the storage on real files.</summary>
 public sealed class LocalDiskTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);

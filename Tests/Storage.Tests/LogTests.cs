@@ -11,8 +11,8 @@ public sealed class LogTests
         new(new Term(term), new ReplicaId(vote), new LogIndex(commit));
 
     /// <summary>
-    /// So a flush has no metadata to write: segments have their size before they are used. Only a request larger than a
-    /// segment lengthens it, and then the flush takes the length along.
+    /// Segments get their full size before they are used, so that a flush has no metadata to write. Only a request
+    /// larger than a segment makes one longer, and then the flush also writes the length.
     /// </summary>
     [Fact]
     public void Writing_the_log_changes_the_length_of_no_file_in_use()
@@ -43,8 +43,7 @@ public sealed class LogTests
         Assert.DoesNotContain("log/00000001.log", _machine.Disk.Files);
     }
 
-    /// <summary>Otherwise the system would have to read a page that it does not have in memory before it could write a
-    /// part of it.</summary>
+    /// <summary>To write part of a page that is not in memory, the system would first have to read that page.</summary>
     [Fact]
     public void Batches_are_written_as_whole_pages_also_after_a_restart()
     {

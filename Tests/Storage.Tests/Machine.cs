@@ -44,7 +44,7 @@ internal sealed class Machine(SimulatedDisk? disk = null, int segmentBytes = 16 
         T last = atDeath();
         if (random.Next(4) == 0)
         {
-            Crash(); // The process only.
+            Crash(); // Only the process dies.
             Disk.Crash(CrashLoss.Nothing);
         }
         else

@@ -2,5 +2,5 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>What every kind of storage promises, on a data directory.</summary>
+/// <summary>Runs the tests of the storage contract on a data directory.</summary>
 public sealed class NodeStorageContractTests() : DeterministicStorageContract(new Machine());

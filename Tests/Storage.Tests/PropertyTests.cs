@@ -6,7 +6,7 @@ namespace Orleans.Raft.Storage.Tests;
 public sealed class PropertyTests
 {
     [Fact]
-    public void Whatever_happens_each_group_recovers_a_state_from_the_last_acknowledged_one_on()
+    public void Each_group_always_recovers_its_last_acknowledged_state_or_a_later_one()
     {
         int restarts = 0;
         int snapshots = 0;

@@ -73,7 +73,7 @@ public sealed class RecoveryTests
                 SimulatedDisk disk = built.Clone();
                 byte[] torn = shortened ? whole[..cut] : [.. whole[..cut], .. new byte[whole.Length - cut]];
                 disk.WriteAll(First, torn);
-                // A batch whose last bytes are zero anyway, as its padding is, survives a cut there.
+                // A batch survives a cut that removes only zeros from its end, such as its padding.
                 int surviving = ends.FindLastIndex(end => cut >= end - 7
                     && torn.AsSpan(0, Math.Min(end, torn.Length))
                     .SequenceEqual(whole.AsSpan(0, Math.Min(end, torn.Length)))
@@ -95,7 +95,7 @@ public sealed class RecoveryTests
             var machine = new Machine(disk.Clone());
             machine.Open();
             int found = machine.OpenReplica(G1).State.Entries.Length;
-            // The padding behind a batch is not covered, and does not matter.
+            // The checksum does not cover the padding after a batch, so damage there does not matter.
             Assert.True(found == 3 || (found == 4 && offset >= ends[3] - 7), $"{found} at {offset}");
             ReopenAppendCompare(disk, found);
         }
@@ -135,7 +135,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void What_follows_a_torn_tail_is_zeroed_and_flushed_and_the_cut_is_told()
+    public void A_torn_tail_is_reported_and_the_bytes_after_it_are_zeroed_and_flushed()
     {
         (SimulatedDisk built, List<int> ends) = Build(3);
         built.Rot(First, ends[2] - 20);
@@ -151,7 +151,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void What_a_killed_process_left_in_the_page_cache_is_flushed_before_it_is_relied_on()
+    public void Data_that_a_killed_process_left_in_the_page_cache_is_flushed_before_it_is_relied_on()
     {
         (SimulatedDisk built, _) = Build(3);
         var machine = new Machine(built);
@@ -188,7 +188,7 @@ public sealed class RecoveryTests
             CorruptionException exception = Assert.Throws<CorruptionException>(() => new Machine(disk, 4096).Open());
             Assert.Equal(file, exception.Path);
         }
-        // All files, and a directory whose identity is lost.
+        // Now remove all these files at once. Then remove only the directory's identity file.
         SimulatedDisk empty = machine.Disk.Clone();
         foreach (string file in written) empty.Remove(file);
         Assert.Throws<CorruptionException>(() => new Machine(empty, 4096).Open());
@@ -234,7 +234,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_segment_under_anothers_name_is_refused()
+    public void A_segment_with_the_name_of_another_segment_is_refused()
     {
         (SimulatedDisk built, _) = Build(2);
         built.WriteAll("log/00000002.log", built.ReadAll(First));
@@ -244,7 +244,7 @@ public sealed class RecoveryTests
     [Theory]
     [InlineData(First, 2)]
     [InlineData("store", 1)]
-    public void A_newer_file_version_is_refused_naming_both(string path, int understood)
+    public void A_newer_file_version_is_refused_with_both_version_numbers(string path, int understood)
     {
         (SimulatedDisk built, _) = Build(2);
         SetVersion(built, path, 9);
@@ -327,7 +327,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public async Task A_directory_is_inspected_without_a_trace()
+    public async Task Inspecting_a_directory_does_not_change_it()
     {
         var disk = new SimulatedDisk();
         Assert.Equal(DirectoryContent.Nothing, await NodeStorage.InspectAsync(disk));
@@ -340,7 +340,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_foreign_directory_is_refused_without_a_trace()
+    public void Refusing_a_foreign_directory_does_not_change_it()
     {
         var disk = new SimulatedDisk();
         disk.WriteAll("photo.jpg", "x"u8);
@@ -379,7 +379,7 @@ public sealed class RecoveryTests
     [Fact]
     public void A_value_that_looks_like_a_batch_is_not_taken_for_one()
     {
-        // An application that stores this very log as a value: its batches come before, or belong to another store.
+        // An application may store a log as a value. The batches in that value are older, or belong to another store.
         (SimulatedDisk built, _) = Build(3);
         var machine = new Machine(built);
         machine.Open();
@@ -393,7 +393,7 @@ public sealed class RecoveryTests
         }
         int end = EndOfLog(built.ReadAll(First));
         machine.Crash();
-        built.Rot(First, end - 1510); // Tears the last batch: what is left of it are those values.
+        built.Rot(First, end - 1510); // Tears the last batch, but leaves the copied batches in its value.
         machine.Open();
         Assert.Equal(10, machine.OpenReplica(G1).State.Entries.Length);
     }

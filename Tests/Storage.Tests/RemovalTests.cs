@@ -118,7 +118,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_truncation_is_not_undone_by_entries_that_were_carried_before()
+    public void A_truncation_is_not_undone_by_entries_that_were_copied_forward_before_it()
     {
         var machine = new Machine(segmentBytes: SegmentBytes);
         machine.Open();
@@ -126,7 +126,7 @@ public sealed class RemovalTests
         idle.Write(Entries(1, 10));
         Replica hot = machine.OpenReplica(G2);
         ulong next = RunHot(machine, hot, 1, 60);
-        Assert.DoesNotContain("log/00000001.log", machine.Disk.Files); // They were carried.
+        Assert.DoesNotContain("log/00000001.log", machine.Disk.Files); // The idle group's entries were copied.
         idle.Write(Entries(5, 2, term: 2));
         machine.Reopen();
         LogEntry[] expected = [.. Entries(1, 4), .. Entries(5, 2, term: 2)];
@@ -138,7 +138,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void What_a_recycled_segment_held_before_is_ignored()
+    public void The_old_content_of_a_recycled_segment_is_ignored()
     {
         var machine = new Machine(segmentBytes: SegmentBytes);
         var renamed = new List<string>();

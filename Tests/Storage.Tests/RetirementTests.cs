@@ -60,7 +60,7 @@ public sealed class RetirementTests
     }
 
     [Fact]
-    public void Removals_are_carried_on_and_count_as_live_while_the_log_stays_within_its_bound()
+    public void Removal_records_are_copied_forward_and_count_as_live_while_the_log_stays_bounded()
     {
         var machine = new Machine(segmentBytes: 8192);
         machine.Open();

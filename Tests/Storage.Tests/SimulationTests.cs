@@ -373,7 +373,7 @@ public sealed class SimulationTests
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(["1/1", "1.75/2", "once 2.25/3", "2.25/3"], fired);
         fired.Clear();
-        clock.Rate = 0.5; // It shows 3.5.
+        clock.Rate = 0.5; // The clock shows 3.5.
         time.Advance(TimeSpan.FromSeconds(1.5));
         Assert.Equal(["3.5/4"], fired);
         fired.Clear();
@@ -395,7 +395,7 @@ public sealed class SimulationTests
         Assert.Empty(fired);
         lane.Resume();
         time.Advance(TimeSpan.Zero);
-        Assert.Single(fired); // However often it was due.
+        Assert.Single(fired); // The timer fires once, however often it was due.
         periodic.Dispose();
         time.Advance(TimeSpan.FromSeconds(5));
         Assert.Single(fired);

@@ -114,7 +114,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_newer_snapshot_version_is_refused_naming_both()
+    public void A_newer_snapshot_version_is_refused_with_both_version_numbers()
     {
         OpenWithSnapshot();
         _machine.Crash();

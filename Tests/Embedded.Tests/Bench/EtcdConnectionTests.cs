@@ -59,7 +59,7 @@ public sealed class EtcdConnectionTests
     }
 
     [Fact]
-    public async Task A_server_that_is_no_etcd_is_recognized()
+    public async Task A_server_that_is_not_etcd_is_recognized()
     {
         using var connection = new EtcdConnection("host:1", new ScriptedServer { Status = HttpStatusCode.NotFound });
         EtcdException failure = await Assert.ThrowsAsync<EtcdException>(PutAsync(connection));

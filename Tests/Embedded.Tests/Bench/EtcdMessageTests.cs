@@ -5,8 +5,8 @@ namespace Orleans.Raft.Bench.Tests;
 
 public sealed class EtcdMessageTests
 {
-    // Recorded from etcd 3.4.23: the ranges of a key with the value "hello" and of a missing key; a status by a
-    // follower and by the leader.
+    // Recorded from etcd 3.4.23. The range answers are for a key with the value "hello" and for a missing key. The
+    // status answers come from a follower and from the leader.
     private const string FoundAnswer =
         "000000002f0a19089ebfecea87d5dbb84010b6f88aeeaaadb3a286011802200212100a01611002180220012a0568656c6c6f2001";
     private const string MissingAnswer = "000000001b0a19089ebfecea87d5dbb84010b6f88aeeaaadb3a2860118022002";
@@ -48,7 +48,7 @@ public sealed class EtcdMessageTests
         Assert.False(EtcdMessages.TryReadValue(Convert.FromHexString(MissingAnswer), out _));
 
     [Fact]
-    public void Only_the_leader_s_status_says_that_it_leads()
+    public void Only_the_status_of_the_leader_says_that_it_leads()
     {
         Assert.Equal((false, "3.4.23"), EtcdMessages.ReadStatus(Convert.FromHexString(FollowerStatus)));
         Assert.Equal((true, "3.4.23"), EtcdMessages.ReadStatus(Convert.FromHexString(LeaderStatus)));

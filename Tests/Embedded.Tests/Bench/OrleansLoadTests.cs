@@ -27,7 +27,7 @@ public sealed class OrleansLoadTests
             StringComparison.Ordinal);
 
     [Fact]
-    public void The_shell_s_figures_are_read()
+    public void The_figures_of_the_shell_are_read()
     {
         Measurement run = OrleansLoad.Parse(
             """{"ops_per_s":1234.5,"p50_ms":0.5,"p99_ms":2,"p999_ms":9.25,"errors":1"""
@@ -43,7 +43,7 @@ public sealed class OrleansLoadTests
     public void Anything_else_is_refused(string json) => Assert.Throws<BenchException>(() => OrleansLoad.Parse(json));
 
     [Fact]
-    public async Task A_command_s_lines_are_read()
+    public async Task The_output_lines_of_a_command_are_read()
     {
         ChildResult child = await ChildProcess.RunAsync(
             ChildProcess.Shell("cat"), "one\ntwo\n", TimeSpan.FromSeconds(30), CancellationToken.None);

@@ -73,7 +73,7 @@ public sealed class PostgresTests
     }
 
     [Fact]
-    public async Task A_part_that_cannot_be_stopped_keeps_no_other_part_running()
+    public async Task If_one_part_cannot_be_stopped_the_others_are_still_stopped()
     {
         var ended = new List<int>();
         AggregateException failure = await Assert.ThrowsAsync<AggregateException>(() => Disposal.AllAsync(

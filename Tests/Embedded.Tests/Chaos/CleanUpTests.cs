@@ -188,7 +188,7 @@ public sealed class CleanUpTests : IDisposable
             }
             catch (IOException)
             {
-                // Not a process, or it has ended meanwhile.
+                // The folder belongs to no process, or the process has ended meanwhile.
             }
         }
         return found;

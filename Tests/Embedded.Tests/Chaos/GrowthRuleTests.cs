@@ -10,7 +10,7 @@ namespace Orleans.Raft.Chaos.Tests;
 public sealed class GrowthRuleTests
 {
     [Fact]
-    public void Nodes_are_even_up_to_thirteen_tenths()
+    public void Nodes_are_balanced_if_they_differ_by_at_most_30_percent()
     {
         Assert.Null(GrowthRules.FindUnevenness([Node(1, 3, 100), Node(2, 4, 130), Node(3, 3, 115)], 3));
         Assert.Contains("bytes", GrowthRules.FindUnevenness([Node(1, 3, 100), Node(2, 3, 131), Node(3, 3, 100)], 3));
@@ -18,7 +18,7 @@ public sealed class GrowthRuleTests
     }
 
     [Fact]
-    public void One_leader_more_than_another_is_even()
+    public void A_difference_of_one_leader_counts_as_balanced()
     {
         Assert.Null(GrowthRules.FindUnevenness([Node(1, 0, 5), Node(2, 1, 5)], 2));
         Assert.Null(GrowthRules.FindUnevenness([Node(1, 10, 5), Node(2, 13, 5)], 2));
@@ -26,7 +26,7 @@ public sealed class GrowthRuleTests
     }
 
     [Fact]
-    public void Only_nodes_that_are_up_count_and_all_of_them_must_be()
+    public void Only_nodes_that_are_up_count_and_all_expected_nodes_must_be_up()
     {
         NodeOverview drained = Node(1, 0, 0) with { State = NodeState.Draining };
         Assert.Null(GrowthRules.FindUnevenness([drained, Node(2, 2, 5), Node(3, 2, 5)], 2));

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue.Tests.Api;
 /// </summary>
 public sealed class ContractTests
 {
-    private static readonly byte[]? s_nothing = Environment.TickCount64 >= 0 ? null : []; // Not known when this is compiled.
+    private static readonly byte[]? s_nothing = Environment.TickCount64 >= 0 ? null : []; // Unknown to the compiler.
 
     private readonly IKeyValueStore _store = new MemoryStore();
 
@@ -144,7 +144,7 @@ public sealed class ContractTests
 
     private sealed record Order(int Number, string What);
 
-    /// <summary>Written before the store had versions.</summary>
+    /// <summary>An implementation that was written before the API had versions.</summary>
     private class OldStore : IKeyValueStore
     {
         protected Dictionary<string, (byte[] Value, long Version)> Rows { get; } = [];

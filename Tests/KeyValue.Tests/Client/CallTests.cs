@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
-/// <summary>How calls end: deadlines, cancellation, bounds, wrong arguments.</summary>
+/// <summary>Tests how calls end: by deadlines, cancellation, limits and invalid arguments.</summary>
 public class CallTests
 {
     /// <summary>As MIT lab 3A asks: a call waits for disks and messages, not for the next heartbeat or tick.</summary>
@@ -116,7 +116,7 @@ public class CallTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_call_that_is_sent_round_in_circles_ends_by_its_deadline(bool scan)
+    public void A_call_that_is_redirected_in_circles_ends_by_its_deadline(bool scan)
     {
         StoreCluster cluster = StoreCluster.Start();
         var answers = new AnswerBatchWriter();
@@ -138,7 +138,7 @@ public class CallTests
     }
 
     [Fact]
-    public void A_cancelled_call_ends_at_once_and_the_client_works_on()
+    public void A_cancelled_call_ends_at_once_and_the_client_keeps_working()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient(new KvClientOptions { Timeout = Seconds(30) });
@@ -159,7 +159,7 @@ public class CallTests
     }
 
     [Fact]
-    public void A_client_queues_only_so_many_calls_and_recovers_when_they_end()
+    public void A_client_queues_a_limited_number_of_calls_and_recovers_when_they_end()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient(new KvClientOptions { MaxQueuedOperations = 2, Timeout = Seconds(3) });
@@ -188,7 +188,7 @@ public class CallTests
             .Select(i => cluster.Begin(() => leader.ExecuteAsync(PutOf(session, (ulong)i, "k", "v"))))];
         cluster.RunFor(TimeSpan.FromMilliseconds(1));
         Assert.Equal(GroupReplyStatus.Busy, cluster.Execute(leader, ReadOf("k", RequestKind.StaleRead)).Status);
-        // It gives up leadership, answers those who wait, and has room again.
+        // The isolated leader steps down, answers the waiting requests, and has room again.
         cluster.RunFor(Seconds(2));
         Assert.All(waiting, w => Assert.Equal(GroupReplyStatus.Unknown, w.Result.Status));
         Assert.Equal(GroupReplyStatus.Answered, cluster.Execute(leader, ReadOf("k", RequestKind.StaleRead)).Status);
@@ -313,7 +313,7 @@ public class CallTests
     }
 
     [Fact]
-    public void No_refusal_passes_for_success()
+    public void A_refusal_is_never_reported_as_success()
     {
         StoreCluster cluster = StoreCluster.Start();
         var connection = new WrappedConnection(cluster);

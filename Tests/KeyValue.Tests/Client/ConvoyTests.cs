@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
-/// <summary>Which lanes of a client wait for which others before their next batches leave.</summary>
+/// <summary>Tests when a client's lanes wait for each other before they send their next batches.</summary>
 public sealed class ConvoyTests
 {
     private readonly VirtualTime _time = new();
@@ -169,7 +169,9 @@ public sealed class ConvoyTests
         Assert.True(_convoy.ReturnAsync("d").IsCompleted);
     }
 
-    /// <summary>The same, seen from outside: whether a group's next batch leaves while another group's is away.</summary>
+    /// <summary>
+    /// Tests through a client whether one group's next batch is sent while another group's batch is in flight.
+    /// </summary>
     [Theory]
     [InlineData(Convoy.LeastCalls, true, false)]
     [InlineData(Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
@@ -208,8 +210,10 @@ public sealed class ConvoyTests
         foreach (string one in who) _convoy.Depart(one);
     }
 
-    /// <summary>A client of two groups, one with the key "A" and one with "z", whose batches stay away until the test
-    /// lets them be answered.</summary>
+    /// <summary>
+    /// A client of two groups, one with the key "A" and one with "z". Its batches stay in flight until the test
+    /// releases them.
+    /// </summary>
     private sealed class Held : IStoreConnection
     {
         private readonly List<(GroupId Group, TaskCompletionSource<bool> Gate)> _away = [];
@@ -234,7 +238,7 @@ public sealed class ConvoyTests
 
         public bool IsRemote { get; }
 
-        /// <summary>The keys of the groups whose batches are away, in the order in which they left.</summary>
+        /// <summary>The keys of the groups that have a batch in flight, in the order of sending.</summary>
         public IEnumerable<string> Away => _away.Select(batch => _keys[batch.Group]);
 
         public ValueTask<StoreRoutes?> GetRoutesAsync() => Cluster.GetRoutesAsync();
@@ -264,7 +268,7 @@ public sealed class ConvoyTests
             Assert.All(running, put => Assert.Null(put.Failure));
         }
 
-        /// <summary>Answers a batch, having begun the next one's writes.</summary>
+        /// <summary>Begins the writes of the next batch, and then answers the current batch.</summary>
         public List<Running<bool>> AnswerAndWrite(string key, List<Running<bool>> running, int count)
         {
             List<Running<bool>> next = [.. Enumerable.Range(0, count).Select(_ => Begin(key))];

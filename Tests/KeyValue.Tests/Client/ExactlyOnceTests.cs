@@ -5,7 +5,9 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
-/// <summary>Sessions end to end: repeated writes apply once, and what is not known is said to be unknown.</summary>
+/// <summary>
+/// Tests sessions end to end. A repeated write is applied once, and an unknown outcome is reported as unknown.
+/// </summary>
 public class ExactlyOnceTests
 {
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 15).Select(seed => (ulong)seed)];
@@ -117,7 +119,7 @@ public class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_session_survives_a_time_without_a_leader_however_long()
+    public void A_session_survives_any_period_without_a_leader()
     {
         StoreCluster cluster = StoreCluster.Start(ShortSessions());
         SessionId session = cluster.OpenSession(cluster.ReplicaOn(cluster.Leader()), 2000);
@@ -131,7 +133,7 @@ public class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_session_expires_by_the_time_of_its_leaders_also_over_a_change_of_leader()
+    public void A_session_expires_by_group_time_even_across_a_change_of_leader()
     {
         StoreCluster cluster = StoreCluster.Start(ShortSessions());
         SessionId used = cluster.OpenSession(cluster.ReplicaOn(cluster.Leader()), 2000);
@@ -182,7 +184,7 @@ public class ExactlyOnceTests
         KvClient client = cluster.CreateClient();
         cluster.Run(() => client.PutAsync(Bytes.Of("k"), new byte[1 << 20]));
         TimeSpan start = cluster.Time.Now;
-        // Four of them fill the session's room for answers.
+        // Four answers with this value fill the session's room for answers.
         Running<CompareAndSetResult>[] mismatches = [.. Enumerable.Range(0, 100).Select(_ =>
             cluster.Begin(() => client.CompareAndSetAsync(Bytes.Of("k"), null, Bytes.Of("v"))))];
         cluster.RunUntil(() => mismatches.All(m => m.HasEnded), Seconds(10), "all ended");

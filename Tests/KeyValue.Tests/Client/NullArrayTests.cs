@@ -6,8 +6,8 @@ using CompareAndSet = System.Func<System.ReadOnlyMemory<byte>, System.ReadOnlyMe
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
 /// <summary>
-/// Null means that there is no value, and an empty array a value without bytes, in whatever way a caller writes them. That
-/// this file compiles is half of the test.
+/// Null means no value, and an empty array means an empty value, however the caller writes them. The test also proves
+/// that these calls compile.
 /// </summary>
 public sealed class NullArrayTests
 {

@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
-/// <summary>Scans page by page over groups, in both directions, against a sorted dictionary.</summary>
+/// <summary>Compares paged scans over several groups, in both directions, with a sorted dictionary.</summary>
 public class ScanTests
 {
     private static readonly StoreLimits Limits = new() { MaxKeyBytes = 4096, ScanPageBytes = 32 };
@@ -58,7 +58,7 @@ public class ScanTests
             await Task.Delay(Seconds(1.2), cluster.Time);
             return await inner();
         };
-        // Six pages, with a caller that takes its time: longer than the deadline, and nobody minds.
+        // Six pages and a slow caller together take longer than the deadline, which is allowed.
         var rows = new List<string>();
         TimeSpan asked = TimeSpan.Zero;
         UnavailableException failure = Assert.Throws<UnavailableException>(() => cluster.Run(async () =>
@@ -70,7 +70,7 @@ public class ScanTests
                 asked = cluster.Time.Now;
             }
         }));
-        // Then three empty groups, 1.2 s each: too long a wait for the next row.
+        // Three empty groups follow, and each takes 1.2 s. That wait for the next row exceeds the deadline.
         Assert.Equal(["!0", "!1", "!2", "!3", "!4", "!5"], rows);
         Assert.InRange(cluster.Time.Now - asked, Seconds(3), Seconds(3.1));
         Assert.Contains("deadline", failure.Message);

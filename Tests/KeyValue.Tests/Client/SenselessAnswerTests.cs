@@ -3,13 +3,15 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>Answers that no sound group gives, found by <c>Tests/Fuzz</c>: the client must neither spin nor take
-/// them.</summary>
+/// <summary>
+/// Tests answers that a correct group never gives, found by <c>Tests/Fuzz</c>. The client must neither accept them nor
+/// retry in a tight loop.
+/// </summary>
 public sealed class SenselessAnswerTests
 {
     [Theory]
     [InlineData("0103000000030f05010000000000000000")] // A page without rows claims that more follow.
-    [InlineData("01010000000600")] // A session whose id means none.
+    [InlineData("01010000000600")] // The new session's id is the value for "no session".
     public void An_impossible_answer_is_malformed(string hex) =>
         Assert.Throws<InvalidDataException>(() => OperationAnswer.ReadAll(Convert.FromHexString(hex)));
 
@@ -30,7 +32,7 @@ public sealed class SenselessAnswerTests
         Assert.InRange(connection.Calls, 4, 40);
     }
 
-    /// <summary>What a call fails with.</summary>
+    /// <summary>Runs a call and returns the exception that it fails with.</summary>
     private static Exception Run(SameAnswer connection, Func<KvClient, Task> call)
     {
         var scheduler = new DeterministicScheduler();

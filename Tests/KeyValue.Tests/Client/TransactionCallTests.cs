@@ -90,7 +90,7 @@ public sealed class TransactionCallTests
         TimeSpan before = cluster.Time.Now;
         Assert.True(cluster.Run(() => client.Transaction().Put("a", "1").CommitAsync()).Committed);
         Assert.InRange(cluster.Time.Now - before, TimeSpan.Zero, Seconds(3));
-        // A group that nobody asks falls silent, and stays so.
+        // A group that gets no requests falls silent and stays silent.
         cluster.RunFor(Seconds(5));
         Assert.All(cluster.Names, name => Assert.True(cluster.ReplicaOn(name).IsAsleep));
     }

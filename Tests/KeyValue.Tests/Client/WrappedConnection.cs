@@ -14,7 +14,7 @@ internal sealed class WrappedConnection(IStoreConnection inner) : IStoreConnecti
     /// </summary>
     public Func<int, Func<Task<GroupReply>>, Task<GroupReply>>? Handle { get; set; }
 
-    /// <summary>Null: the routes of the connection underneath.</summary>
+    /// <summary>Supplies the routes; null to use those of the inner connection.</summary>
     public Func<Task<StoreRoutes?>>? Routes { get; set; }
 
     public ValueTask<StoreRoutes?> GetRoutesAsync() => Routes is { } routes ? new(routes()) : inner.GetRoutesAsync();

@@ -117,7 +117,7 @@ public sealed class EncodingTests
         Assert.Equal((OperationKind.TakeOver, merge), (Parse(Operation.TakeOver(merge)).Kind, read.Merge));
         Assert.Equal((OperationKind.Abandon, merge), (Parse(Operation.Abandon(merge)).Kind, read.Merge));
         Assert.Equal((OperationKind.Thaw, merge), (Parse(Operation.Thaw(merge)).Kind, read.Merge));
-        // Longer than what clients may send.
+        // This operation is longer than clients may send.
         Parse(Operation.Absorb(chunk with { OffsetBytes = 0, TotalBytes = 5000, Data = new byte[5000] }));
         foreach (byte[] wrong in new[]
         {

@@ -77,7 +77,7 @@ public sealed class MutationTests
     [Theory]
     [InlineData(6)]
     [InlineData(7)]
-    public void Mutated_answers_descriptors_and_limits_are_refused_or_read_but_nothing_else(int seed)
+    public void Mutated_answers_descriptors_and_limits_cause_only_documented_exceptions(int seed)
     {
         var random = new Random(seed);
         var group = new TestGroup(Limits, "b", "x");
@@ -102,7 +102,7 @@ public sealed class MutationTests
         Assert.InRange(refused, 5000, 59_000);
     }
 
-    /// <summary>1 if refused as documented; any other exception ends the test.</summary>
+    /// <summary>Returns 1 if the action throws a documented exception. Any other exception fails the test.</summary>
     private static int Refuses(Action action)
     {
         try

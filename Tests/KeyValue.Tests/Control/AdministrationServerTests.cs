@@ -4,7 +4,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>What administrators are answered, and why they are refused.</summary>
+/// <summary>Tests the answers to administration requests, and the reasons for refusals.</summary>
 public sealed class AdministrationServerTests
 {
     private static readonly PlacementOptions Options = new();
@@ -67,7 +67,7 @@ public sealed class AdministrationServerTests
         Report(1, "", "m", 1, bytes: 0, keys: 0);
         Assert.Equal(UnderWay, Serve(new GrowGroupsRequest(4)).Status);
         Assert.Equal([(First, "F"), (Second, "v")], _splits.Select(s => (s.Key, Bytes.Text(s.Value!))));
-        // What is ordered counts, until it is given up.
+        // An ordered split counts as a new group until the split is given up.
         _splits.Clear();
         _registry.NoteSplit(First, new GroupId(8), _now);
         Assert.Equal(UnderWay, Serve(new GrowGroupsRequest(4)).Status);
@@ -139,7 +139,7 @@ public sealed class AdministrationServerTests
         Assert.Single(_registry.Merges);
         Assert.All(Serve(new ListGroupsRequest()).Groups, g => Assert.Contains("g1 is merged into g2", g.Operation));
         Assert.Contains("g1 is merged into g2", Assert.Single(Serve(new BalanceStatusRequest()).Balance!.UnderWay));
-        // Nothing else is begun with either of them.
+        // No other operation may begin on either group.
         Require(UnderWay, "is merged", new SplitRequest(Bytes.Of("c")));
         Require(UnderWay, "is merged", new SplitRequest(Bytes.Of("x")));
         Assert.Empty(_splits);
@@ -269,7 +269,7 @@ public sealed class AdministrationServerTests
         Begin(nodes: 5);
         _now += Options.SuspectAfter;
         Heard(1, 4, 5);
-        // Of the groups' nodes 1, 2 and 3 only the first answers.
+        // The groups are on nodes 1, 2 and 3, and only node 1 answers.
         Require(Refused, "g0 has no majority: of node-1, node-2, node-3 only node-1 answers",
             new RemoveNodeRequest(Node(2)));
         Require(Refused, "no majority", new ReplaceNodeRequest(Node(2)));

@@ -4,7 +4,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>What the controller does and when, on a fake node.</summary>
+/// <summary>Tests what the controller does and when, on a fake node.</summary>
 public sealed class ClusterControllerTests
 {
     private readonly FakeControlNode _node = new(nodes: 3);
@@ -41,7 +41,7 @@ public sealed class ClusterControllerTests
         Assert.Equal(GroupReplyStatus.Unknown, (await asked).Status);
     }
 
-    /// <summary>Even a refusal could be wrong then.</summary>
+    /// <summary>Even a refusal could be wrong if it comes from a replaced controller.</summary>
     [Fact]
     public async Task A_controller_that_was_replaced_unnoticed_answers_no_request()
     {
@@ -79,7 +79,10 @@ public sealed class ClusterControllerTests
             Assert.Equal(GroupReplyStatus.Answered, (await _controller.AdministerAsync(request)).Status);
     }
 
-    /// <summary>Its machine slept, and perhaps all others did, too: by its clock, nobody has said anything for an hour.</summary>
+    /// <summary>
+    /// The controller's machine slept, and perhaps all others did too. By the controller's clock, no node has reported
+    /// for an hour.
+    /// </summary>
     [Fact]
     public async Task A_controller_that_was_paused_waits_for_new_reports()
     {

@@ -44,7 +44,7 @@ internal static class ControllerExtensions
     public static GroupId[] GroupIds(this StoreCluster cluster) => [.. cluster.Nodes.Values
         .SelectMany(node => node.OwnGroups).Distinct().Where(group => group != GroupId.Meta).Order()];
 
-    /// <summary>How many groups count a replica on a node among their members, the meta group, too.</summary>
+    /// <summary>How many groups have a member on a node, including the meta group.</summary>
     public static int MembersOn(this StoreCluster cluster, NodeName node) => cluster.GroupIds().Append(GroupId.Meta)
         .Count(group => cluster.DescriptorOf(group).Replicas.Any(replica => replica.Node == node));
 
@@ -64,7 +64,7 @@ internal static class ControllerExtensions
     private static bool IsEven(StoreCluster cluster)
     {
         NodeOverview[] nodes = [.. cluster.Administer(new ListNodesRequest()).Nodes];
-        // The controller has not heard yet who is there.
+        // Wait until the controller knows which nodes are running.
         if (nodes.Any(n => (n.State is NodeState.Suspect or NodeState.Gone) == cluster.Nodes.ContainsKey(n.Name)))
             return false;
         NodeName[] up = [.. nodes.Where(n => n.State == NodeState.Up).Select(n => n.Name)];

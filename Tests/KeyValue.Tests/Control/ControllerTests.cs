@@ -41,7 +41,7 @@ public sealed class ControllerTests
         cluster.RunUntil(() => cluster.Nodes[from].Find(First) is null, Seconds(10), "the old replica is gone");
         Assert.Contains(cluster.DescriptorOf(First).Replicas, r => r.Node == to);
         Assert.Equal("v", cluster.Get(client, "k"));
-        // Asked again, it is done.
+        // A repeated request is answered with Done.
         Assert.Equal(AdministrationStatus.Done, cluster.Administer(new MoveReplicaRequest(First, from, to)).Status);
     }
 
@@ -67,9 +67,9 @@ public sealed class ControllerTests
         NodeName to = cluster.Names.First(n => group.Replicas.All(r => r.Node != n));
         cluster.Isolate(to);
         ReplicaId added = cluster.AddLearner(First, to);
-        // Three vote, so the fourth is not needed.
+        // The group has three voters, so the controller removes the learner.
         cluster.RunUntil(() => cluster.DescriptorOf(First).Replicas.Count == 3, Seconds(20), "it is removed");
-        // Nobody tries to tell it any more.
+        // Wait until the leader stops sending to the removed learner.
         cluster.RunFor(Seconds(10));
         cluster.Network.Heal();
         cluster.Nodes[to].Create(First, added);
@@ -160,7 +160,7 @@ public sealed class ControllerTests
             .First(other => range.End.Length > 0
                 ? other.Start.SequenceEqual(range.End)
                 : other.End.SequenceEqual(range.Start));
-        // The smaller one goes.
+        // A merge removes the smaller group, so make the target the larger one.
         cluster.Put(client, target.Start.Length == 0 ? "!" : Bytes.Text(target.Start), new string('v', 1000));
         cluster.CrashNode(removed);
         cluster.RunFor(Seconds(6));
@@ -235,7 +235,7 @@ public sealed class ControllerTests
         cluster.StartNode(gone);
         cluster.WaitUntilEven();
         Assert.InRange(cluster.MembersOn(gone), 2, 4);
-        // What it held before is deleted; only what it got since is there.
+        // The node deletes its old replicas, and keeps only those that it got after its return.
         cluster.RunUntil(() => cluster.Nodes[gone].Replicas.All(r => cluster.DescriptorOf(r.Group).Replicas
             .Any(m => m.Id == r.Id)), Seconds(30), "no removed replica is left");
     }
@@ -265,7 +265,7 @@ public sealed class ControllerTests
         NodeName from = group.Replicas.First(r => r.Node != controller).Node;
         NodeName to = cluster.Names.First(n => group.Replicas.All(r => r.Node != n));
         cluster.RunFor(Seconds(2));
-        // The new replica hears nothing: it cannot catch up before the controller is gone.
+        // Isolate the new replica, so that it cannot catch up before the controller crashes.
         cluster.Isolate(to);
         cluster.RunUntil(() => cluster.Administer(new MoveReplicaRequest(First, from, to)).Text.Contains("moves from"),
             Seconds(20), "the move is planned");
@@ -388,7 +388,7 @@ public sealed class ControllerTests
         for (int i = 0; i < 30; i++) Assert.Equal(1000, cluster.Get(client, $"m{i:00}")!.Length);
     }
 
-    /// <summary>A thousand reads a second are the load of 250 writes.</summary>
+    /// <summary>A thousand reads a second count as the same load as 250 writes.</summary>
     [Theory]
     [InlineData(200, true)]
     [InlineData(400, false)]
@@ -451,7 +451,7 @@ public sealed class ControllerTests
         cluster.RunUntil(() => cluster.Administer(new ListNodesRequest()).Nodes.Count == 4, Seconds(20), "it is in");
         cluster.WaitUntilEven();
         Assert.Equal(3, cluster.GroupIds().Count(g => cluster.DescriptorOf(g).Replicas.Any(r => r.Node == joining)));
-        // It stays a member after a restart.
+        // The node stays a member after a restart.
         cluster.CrashNode(joining);
         cluster.StartNode(joining);
         cluster.WaitUntilEven();
@@ -476,14 +476,14 @@ public sealed class ControllerTests
         cluster.RunUntil(() => cluster.Administer(new ReplaceNodeRequest(lost)).Status != AdministrationStatus.Refused,
             Seconds(20), "it counts as lost");
         Assert.Equal(AdministrationStatus.Done, cluster.Complete(new ReplaceNodeRequest(lost)).Status);
-        // Start it at once, before all other nodes have heard of the replacement.
+        // Start the node at once, before all other nodes have heard of the replacement.
         Assert.Contains(cluster.Nodes.Values, node => node.Formation.TryGetStore(lost, out _));
         cluster.StartNode(lost);
         cluster.RunUntil(() => cluster.IsFormed(lost), Seconds(3), "it is let in");
         cluster.WaitUntilEven();
         Assert.Empty(cluster.StartFailure);
         Assert.Equal(3, cluster.DescriptorOf(First).Replicas.Count);
-        // None of the replicas that it was formed with is there, only new ones.
+        // The node has only new replicas, and none from the cluster's formation.
         Assert.All(cluster.Nodes[lost].Replicas, replica => Assert.Equal(new ReplicaId(4), replica.Id));
         Assert.Equal("v", cluster.Get(client, "k"));
         cluster.CrashNode(lost);
@@ -571,7 +571,7 @@ public sealed class ControllerTests
             Assert.Equal([false, false, true, true],
                 new uint[] { 1, 2, 3, 4 }.Select(group => cluster.Nodes[lost].MayVoteFromNothing(new GroupId(group))));
             NodeName voter = cluster.Names.First(name => name != lost);
-            Assert.True(cluster.Nodes[voter].MayVoteFromNothing(First)); // It has the disk that it formed the cluster with.
+            Assert.True(cluster.Nodes[voter].MayVoteFromNothing(First)); // This node has its original disk.
             StoreNode from = cluster.Nodes[voter];
             foreach (uint group in new uint[] { 90, 2 })
             {

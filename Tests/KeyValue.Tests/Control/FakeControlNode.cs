@@ -44,7 +44,7 @@ internal sealed class FakeControlNode : IControlNode
 
     public List<FormationNode> Waiting { get; } = [];
 
-    /// <summary>Thrown by reading rows.</summary>
+    /// <summary>The exception to throw when rows are read.</summary>
     public Exception? ReadFailure { get; set; }
 
     public int Reads { get; private set; }

@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>The real store merges groups because the controller says so, whatever fails meanwhile.</summary>
+/// <summary>Tests merges that the controller orders in the real store, under various failures.</summary>
 public sealed class MergeControlTests
 {
     private static readonly GroupId Second = new(2);
@@ -16,7 +16,7 @@ public sealed class MergeControlTests
     };
 
     [Fact]
-    public void Two_groups_become_one_and_nothing_of_the_other_is_left()
+    public void Two_groups_are_merged_and_nothing_of_the_source_is_left()
     {
         StoreCluster cluster = Start(nodes: 5, groups: 4);
         KvClient client = cluster.CreateClient();
@@ -35,7 +35,7 @@ public sealed class MergeControlTests
         BalanceOverview balance = cluster.Administer(new BalanceStatusRequest()).Balance!;
         Assert.Empty(balance.UnderWay);
         Assert.Contains(balance.Recent, text => text.Contains($"{gone} is no more", StringComparison.Ordinal));
-        // Asked again, it is done, and no third group goes.
+        // A repeated request is answered with Done, and merges no third group.
         Assert.Equal(AdministrationStatus.Done, cluster.Administer(new MergeGroupsRequest(Second, new(3))).Status);
         cluster.RunFor(Seconds(5));
         Assert.Equal(3, cluster.GroupIds().Length);
@@ -69,7 +69,7 @@ public sealed class MergeControlTests
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(away, out StoreNode? node) && node.Replicas.Count > 0,
             Seconds(10), "it is up");
         cluster.RunUntil(() => !cluster.GroupIds().Contains(gone), Seconds(20), "its replica is gone");
-        // It stays deleted after a restart.
+        // The replica stays deleted after a restart.
         cluster.CrashNode(away);
         cluster.StartNode(away);
         cluster.RunFor(Seconds(5));
@@ -114,7 +114,9 @@ public sealed class MergeControlTests
 
     public static TheoryData<Moment> Moments => [.. Enum.GetValues<Moment>()];
 
-    /// <summary>At each moment the controller's node dies, and another goes on from the rows.</summary>
+    /// <summary>
+    /// The controller's node dies at the given moment, and the next controller continues from the stored rows.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Moments))]
     public void A_merge_is_finished_by_the_next_controller_wherever_the_first_one_died(Moment moment)
@@ -136,7 +138,7 @@ public sealed class MergeControlTests
         Assert.Equal(("1", "2"), (cluster.Get(client, "A"), cluster.Get(client, "z")));
     }
 
-    /// <summary>The same while it is given up.</summary>
+    /// <summary>The controller's node dies while the merge is being given up.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -239,7 +241,7 @@ public sealed class MergeControlTests
     }
 
     [Fact]
-    public void Small_groups_become_one_by_themselves_and_stay_one()
+    public void Small_groups_are_merged_automatically_and_stay_merged()
     {
         StoreCluster cluster = Start(nodes: 3, groups: 6, options: Options with
         {
@@ -248,7 +250,7 @@ public sealed class MergeControlTests
         });
         KvClient client = cluster.CreateClient();
         for (int i = 0; i < 90; i++) cluster.Put(client, $"{(char)('!' + i)}", new string('v', 250));
-        // Each has about 4,000 bytes: two fit together, three do not.
+        // Each group has about 4,000 bytes, so two groups can be merged but three cannot.
         cluster.RunUntil(() => Groups(cluster).Length < 6, Seconds(200), "two small ones are merged");
         cluster.RunFor(Seconds(600));
         GroupOverview[] groups = [.. cluster.Administer(new ListGroupsRequest()).Groups];
@@ -328,7 +330,7 @@ public sealed class MergeControlTests
             }
         });
 
-    /// <summary>Asks for the merge of the two until it is planned.</summary>
+    /// <summary>Requests the merge of the two groups until the controller has planned it.</summary>
     private static PlannedMerge Plan(StoreCluster cluster)
     {
         cluster.RunUntil(() => Ask(cluster, isRepeat: false).Text.Contains("is merged into", StringComparison.Ordinal),

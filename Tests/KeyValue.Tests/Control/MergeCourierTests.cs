@@ -4,7 +4,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>How a node sends what a frozen group has: one chunk at a time, again when nothing comes back.</summary>
+/// <summary>
+/// Tests how a node sends a frozen group's content. It sends one chunk at a time, and resends a chunk that gets no
+/// reply.
+/// </summary>
 public sealed class MergeCourierTests : IMergeNode
 {
     private static readonly MergeOrder Order =
@@ -33,7 +36,7 @@ public sealed class MergeCourierTests : IMergeNode
             (s.To, s.Part.Target, s.Part.Chunk.Merge, s.Part.Chunk.Checksum)));
         Assert.Equal(content.Bytes.ToArray(), _sent.SelectMany(s => s.Part.Chunk.Data.ToArray()));
         Assert.Equal(content.Bytes.Length, _courier.HeldBytes);
-        // It has everything, and has not said what became of it.
+        // The target has all chunks, but has not reported the outcome yet.
         Reply(MergeReplyStatus.Wanted, content.Bytes.Length);
         Assert.Equal(3, _sent.Count);
         Reply(MergeReplyStatus.Over);
@@ -46,7 +49,7 @@ public sealed class MergeCourierTests : IMergeNode
     {
         Obey();
         Reply(MergeReplyStatus.Wanted, 1000);
-        // Something came back since the last order: the part is still on its way.
+        // A reply has arrived since the last order, so the next chunk counts as in flight and is not resent.
         Obey();
         Assert.Equal(2, _sent.Count);
         Obey(Order with { TargetNode = new("node-3") });
@@ -100,7 +103,7 @@ public sealed class MergeCourierTests : IMergeNode
         Assert.Equal([new MergeTrouble(new MergeId(7), "it is too large"), new MergeTrouble(new MergeId(8), "it is too large"),
             new MergeTrouble(new MergeId(9), "it is no neighbour")], _courier.Troubles);
         Assert.Equal(0, _courier.HeldBytes);
-        // Not frozen yet, as the next order may find it.
+        // A source that is not frozen yet is not reported, because the next order may find it frozen.
         _cut = default;
         Obey(Order with { Merge = new MergeId(10) });
         Assert.Equal(3, _courier.Troubles.Count);

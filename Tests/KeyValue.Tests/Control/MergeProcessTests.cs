@@ -4,7 +4,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>What comes next in a merge, step by step, and what can never happen whatever gets lost.</summary>
+/// <summary>Tests the steps of a merge, and the invariants that must hold although messages are lost.</summary>
 public sealed class MergeProcessTests
 {
     private static readonly NodeName A = new("node-1"), B = new("node-2");
@@ -77,7 +77,7 @@ public sealed class MergeProcessTests
     [InlineData(0.1)]
     [InlineData(0.4)]
     [InlineData(0.7)]
-    public void Nothing_is_ever_both_taken_and_thawed_and_every_merge_ends(double loss)
+    public void A_source_is_never_both_taken_over_and_thawed_and_every_merge_ends(double loss)
     {
         int taken = 0, thawed = 0, failedWrites = 0;
         for (int seed = 0; seed < 200; seed++)
@@ -134,7 +134,7 @@ public sealed class MergeProcessTests
         Assert.Equal(Done, world.Ask());
     }
 
-    /// <summary>A merge under loss and changes of the controller, until it is over.</summary>
+    /// <summary>Runs a merge to its end while messages are lost and controllers change.</summary>
     internal static MergeWorld Trouble(int seed, double loss, FaultPoints faults = default)
     {
         var random = new Random(seed);
@@ -155,7 +155,7 @@ public sealed class MergeProcessTests
                 entry.Trouble = "somebody said so";
             world.Step();
         }
-        // What is still under way does no harm.
+        // Messages that are still in flight do no harm.
         for (int i = 0; i < 50; i++) world.Step();
         Assert.True(world.Target.HasTaken || !world.Source.IsFrozen, "the source is frozen for ever");
         return world;

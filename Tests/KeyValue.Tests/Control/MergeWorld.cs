@@ -35,12 +35,12 @@ internal sealed class MergeWorld : IControlNode
         ChangeController();
     }
 
-    /// <summary>The smaller one.</summary>
+    /// <summary>The smaller of the two groups.</summary>
     public WorldMergeGroup Source { get; }
 
     public WorldMergeGroup Target { get; }
 
-    /// <summary>The controller there is now.</summary>
+    /// <summary>The current controller.</summary>
     public ClusterController Controller => _controller;
 
     public double Loss { get; set; }
@@ -91,7 +91,7 @@ internal sealed class MergeWorld : IControlNode
         BeginAgain();
     }
 
-    /// <summary>A controller that could not write reads the rows anew.</summary>
+    /// <summary>A controller whose write failed reads the rows again.</summary>
     private void BeginAgain()
     {
         while (_controller.Registry is null)
@@ -117,7 +117,7 @@ internal sealed class MergeWorld : IControlNode
         return answer.Status;
     }
 
-    /// <summary>Lets time pass, reports, and delivers some of what is under way.</summary>
+    /// <summary>Advances time, sends reports, and delivers some of the messages in flight.</summary>
     public void Step()
     {
         Now += Seconds(0.5);
@@ -251,7 +251,7 @@ internal sealed record WorldMergeGroup(GroupDescriptor Formed, NodeName Leader)
 
     public bool HasTaken { get; private set; }
 
-    /// <summary>It was frozen, and goes on.</summary>
+    /// <summary>Whether the group was frozen and has resumed.</summary>
     public bool IsThawed { get; private set; }
 
     public bool IsFrozen => _frozen != default;

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>Which reports the controller accepts; the heartbeat cases of TinyKV 3C.</summary>
+/// <summary>Tests which reports the controller accepts, including the heartbeat cases of TinyKV 3C.</summary>
 public sealed class MetaRegistryTests
 {
     private static readonly PlacementOptions Options = new();
@@ -86,8 +86,9 @@ public sealed class MetaRegistryTests
         Assert.Equal(Nodes[1], _registry.Groups[First].Leader);
     }
 
-    /// <summary>TinyKV TestRegionHeartbeatOverlapping, TestRegionUpdateStaleRegion: of overlapping ranges the newer
-    /// counts.</summary>
+    /// <summary>
+    /// TinyKV TestRegionHeartbeatOverlapping, TestRegionUpdateStaleRegion: if ranges overlap, the newer one wins.
+    /// </summary>
     [Fact]
     public void The_newer_range_wins_when_reports_overlap()
     {
@@ -203,7 +204,7 @@ public sealed class MetaRegistryTests
         ulong before = _registry.Revision;
         _registry.FinishMerge(merge);
         ReplicaSighting[] seen = [new(new GroupId(2), new ReplicaId(9), 0), new(First, new ReplicaId(1), 1)];
-        // Nobody is told before it is durable.
+        // No node is told of the merge before it is durable.
         Assert.Empty(_registry.Durable.MergedSince(before));
         Assert.Empty(_registry.Retirements(Nodes[0], seen));
         _registry.MakeDurable(_registry.Revision);
@@ -242,7 +243,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_new_controller_counts_on_nobody_who_has_not_reported_to_it()
+    public void A_new_controller_relies_only_on_nodes_that_have_reported_to_it()
     {
         Assert.True(_registry.IsListening(default));
         Assert.False(_registry.Reports(Nodes[0], default));
@@ -280,7 +281,7 @@ public sealed class MetaRegistryTests
         _registry.NoteSplit(First, child, default);
         MetaRegistry next = Reread(_registry);
         Assert.Equal([First], next.Splitting(default));
-        // Given up, it is forgotten for good.
+        // When the split is given up, its row is deleted.
         next.TakeUnwritten();
         Assert.Empty(next.Splitting(TimeSpan.FromSeconds(5)));
         Assert.Null(Assert.Single(next.TakeUnwritten()).Value);
@@ -312,7 +313,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void The_level_rises_only_when_every_node_knows_the_next_and_is_told_only_when_durable()
+    public void The_level_rises_only_when_every_node_supports_it_and_is_announced_only_when_durable()
     {
         TimeSpan later = TimeSpan.FromSeconds(1);
         for (int node = 0; node < 4; node++)
@@ -334,7 +335,7 @@ public sealed class MetaRegistryTests
         _registry.MakeDurable(_registry.Revision);
         Assert.Equal(1, _registry.LevelToTell(muchLater));
         Assert.Equal(1, Reread(_registry).Level);
-        // It never falls.
+        // The level never falls.
         _registry.Take(Nodes[2], Report(2, []), muchLater);
         Assert.False(_registry.RaiseLevel(muchLater));
         Assert.Equal(1, _registry.Level);
@@ -350,7 +351,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_report_of_a_stranger_changes_nothing()
+    public void A_report_from_an_unknown_node_changes_nothing()
     {
         ulong before = _registry.Revision;
         Assert.False(_registry.Take(new NodeName("stranger"), Report(0, [Of(Group(1, "", "", 9, 9), 1)]), default));

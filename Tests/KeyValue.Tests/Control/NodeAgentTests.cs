@@ -4,7 +4,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>How a node finds the controller, wherever that has gone.</summary>
+/// <summary>Tests how a node finds the controller after the controller has moved.</summary>
 public sealed class NodeAgentTests
 {
     private readonly FakeControlNode _node = new(nodes: 6) { Name = new("node-6") };
@@ -19,7 +19,7 @@ public sealed class NodeAgentTests
     }
 
     [Fact]
-    public void Any_node_that_has_heard_where_the_meta_group_is_helps()
+    public void Any_node_can_redirect_an_agent_to_the_meta_group()
     {
         NodeAgent agent = MakeAgent();
         Assert.Equal("node-1", Ask(agent));
@@ -40,7 +40,7 @@ public sealed class NodeAgentTests
         NodeAgent agent = MakeAgent();
         var asked = new SortedSet<string>();
         for (int i = 0; i < 40; i++) asked.Add(Ask(agent));
-        // The meta group was formed on the second, too, as far as is known.
+        // node-2 has left, but the agent still believes that it has a replica of the meta group.
         Assert.Equal(["node-1", "node-2", "node-3", "node-4", "node-5"], asked);
         agent.Receive(_moved.Replicas[0].Node, new Redirect(null, _moved));
         asked.Clear();

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;
 
-/// <summary>The map against a sorted dictionary of the BCL, under random operations.</summary>
+/// <summary>Compares the map with .NET's sorted dictionary under random operations.</summary>
 public sealed class OrderedMapPropertyTests
 {
     [Theory]
@@ -148,7 +148,7 @@ public sealed class OrderedMapPropertyTests
         for (int round = 0; round < 12; round++)
         {
             string where = $"Seed {seed}, round {round}";
-            // Near an end, too, so that one of the two is much higher than the other.
+            // Also cut near the ends, so that one tree is much taller than the other.
             byte[] at = round == 0 ? [0] : round == 1 ? [255, 255, 255, 255, 255]
                 : pool.Order(NaiveByteOrder.Instance).ElementAt(round % 3 == 0 ? keys / 20 : random.Next(keys));
             OrderedMap right = map.CutFrom(at);
@@ -192,7 +192,7 @@ public sealed class OrderedMapPropertyTests
         }
         Assert.Equal(50_000, map.Count);
         Assert.Equal(map.NodesFound(), map.Nodes);
-        // Halves of a leaf that was nearly full stay two.
+        // If a nearly full leaf is cut, its halves remain two leaves after the join.
         Assert.InRange(map.Nodes, nodes, nodes * 5 / 2);
     }
 

@@ -86,7 +86,7 @@ public sealed class OrderedMapTests
     {
         var map = new OrderedMap();
         for (int i = 0; i < 50_000; i++) map.Set(Bytes.Of($"key-{i:D12}"), new byte[256]);
-        // 40 for the key, 280 for the value, 34 to 40 for the slot.
+        // A row takes 40 bytes for the key, 280 for the value, and 34 to 40 for the slot.
         Assert.InRange(map.MemoryBytes / 50_000, 354, 360);
     }
 
@@ -100,7 +100,7 @@ public sealed class OrderedMapTests
             if (i % 64 != 0) map.Remove(Bytes.Of($"{i:D8}"));
         }
         Assert.Equal(1000, map.Count);
-        // Of about 1,000 leaves a merged tree keeps at most one per 16 keys.
+        // The tree had about 1,000 leaves. After they have merged, at most one leaf per 16 keys remains.
         Assert.InRange(map.MemoryBytes, 1, 1000 * 56 + (70 * 1700));
     }
 
@@ -164,7 +164,7 @@ public sealed class OrderedMapTests
     public void A_leaf_that_a_snapshot_sees_keeps_its_values_when_it_is_merged_into_another()
     {
         const int Keys = 200;
-        // However many keys the first leaf has: for some number of removals it has just taken over the next one.
+        // Try every number of removals, so that in some round the first leaf has just merged with the next one.
         for (int removed = 1; removed < Keys; removed++)
         {
             var map = new OrderedMap();

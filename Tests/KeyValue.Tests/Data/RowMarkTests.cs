@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;
 
-/// <summary>Versions and deadlines beside the values of a map.</summary>
+/// <summary>Tests the versions and deadlines that a map stores with its values.</summary>
 public sealed class RowMarkTests
 {
     [Theory]
@@ -81,7 +81,7 @@ public sealed class RowMarkTests
             Assert.Equal(model.Remove(key), map.Remove(key));
             return;
         }
-        // Most leaves have none.
+        // Most leaves have no row with a deadline.
         long deadline = key[^1] % 8 == 0 ? random.Next(1, 1000) : 0;
         var mark = new RowMark((ulong)random.NextInt64(), deadline);
         Assert.Equal(!model.ContainsKey(key), map.Set(key, Bytes.Random(random, 8), mark));

@@ -38,7 +38,7 @@ public sealed class EarlyExpiryTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_row_of_a_restarted_leader_keeps_its_time_under_a_successor_that_measured_more(ulong seed)
+    public void A_row_of_a_restarted_leader_does_not_expire_early_under_a_successor_whose_time_is_ahead(ulong seed)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Seed = seed });
         KvClient client = cluster.CreateClient();

@@ -13,7 +13,7 @@ public sealed class ExpiryTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_row_is_there_for_its_time_and_gone_a_second_later_while_leaders_change(ulong seed)
+    public void A_row_lives_until_its_deadline_and_is_gone_a_second_later_while_leaders_change(ulong seed)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Seed = seed });
         KvClient client = cluster.CreateClient();

@@ -3,12 +3,14 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Deadlines;
 
-/// <summary>A row with a time to live, and readers who check that it is there for its time, and gone a second later.</summary>
+/// <summary>
+/// Writes a row with a time to live. Readers check that the row exists until its deadline, and is gone a second later.
+/// </summary>
 internal static class Lease
 {
     private static readonly TimeSpan Latest = TimeSpan.FromSeconds(1);
 
-    /// <summary>Writes the row and has it read ten times a second, until two seconds after its time.</summary>
+    /// <summary>Writes the row and reads it ten times a second, until two seconds after its deadline.</summary>
     public static async Task FollowAsync(StoreCluster cluster, KvClient client, string key, TimeSpan timeToLive)
     {
         TimeSpan begun = cluster.Time.Now;

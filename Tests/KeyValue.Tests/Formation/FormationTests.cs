@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Formation;
 
-/// <summary>How nodes become a cluster, once, and whom they refuse.</summary>
+/// <summary>Tests that nodes form a cluster exactly once, and which nodes they refuse.</summary>
 public class FormationTests
 {
     [Theory]
@@ -50,7 +50,7 @@ public class FormationTests
             Assert.Contains(known.ToString(), reason);
             Assert.False(cluster.Nodes[wiped].Formed.IsCompletedSuccessfully);
             Assert.Empty(cluster.Nodes[wiped].Replicas);
-            // With its own disk it is welcome again.
+            // With its original disk the node is accepted again.
             cluster.CrashNode(wiped);
             cluster.Disks[wiped] = kept;
             cluster.StartFailure.Clear();
@@ -191,7 +191,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void Of_two_nodes_with_different_plans_the_deciding_one_waits()
+    public void If_two_nodes_have_different_plans_the_deciding_one_waits()
     {
         var cluster = new StoreCluster(new StoreClusterOptions
         {
@@ -226,7 +226,10 @@ public class FormationTests
         Assert.Contains($"nodes {nodes} against node-1,node-2,node-3", cluster.StartFailure[misconfigured].Message);
     }
 
-    /// <summary>Half of the nodes of its own short plan, and those who agree with this one are not up yet.</summary>
+    /// <summary>
+    /// The misconfigured node makes up half of its own two-node plan. The node that it meets must keep running,
+    /// although the nodes that share the correct plan are not up yet.
+    /// </summary>
     [Fact]
     public void A_node_configured_for_fewer_nodes_stops_none_of_the_others()
     {
@@ -263,7 +266,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void Strangers_alone_and_fewer_than_half_decide_nothing()
+    public void Different_plans_from_unknown_nodes_or_a_minority_do_not_stop_a_node()
     {
         var cluster = new StoreCluster(new StoreClusterOptions());
         NodeName name = cluster.Names[0];
@@ -302,7 +305,7 @@ public class FormationTests
         foreach (NodeName name in cluster.Names) cluster.StartNode(name);
         cluster.RunUntil(() => cluster.Nodes.Count == 3
             && cluster.Nodes.Values.All(n => n.Formed.IsCompletedSuccessfully), Seconds(5), "the cluster formed");
-        // The most groups there may be, with ordinary names, fit as well.
+        // A plan with the maximum number of groups and ordinary node names also fits.
         FormationPlan.Create(cluster.Names, FormationPlan.EvenSplitKeys(StoreNodeOptions.MaxGroups), new StoreLimits());
     }
 
@@ -388,7 +391,8 @@ public class FormationTests
                     if (cluster.StartFailure.TryGetValue(node, out Exception? failure) && at < operations
                         && failure is not FormationException)
                     {
-                        // Half-made directories may be refused, but then plainly, and never with another cluster.
+                        // A half-written directory may be refused, but only with a FormationException. It must never
+                        // lead to a second cluster.
                         Assert.Fail($"power off after {at} of {operations} ({loss}) on {node}: {failure}");
                     }
                     cluster.RunUntil(cluster.AllGroupsHaveLeaders, Seconds(30), "the cluster works; power off after "

@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Formation;
 
-/// <summary>A node that is configured to form a cluster with others which have formed one without it.</summary>
+/// <summary>Tests a node that wants to form a cluster with nodes that have already formed one without it.</summary>
 public class LateNodeTests
 {
     private static readonly NodeName s_late = new("node-0");
@@ -29,7 +29,7 @@ public class LateNodeTests
         Assert.Equal("v", cluster.Get(cluster.CreateClient(), "k"));
     }
 
-    /// <summary>The first of them is the one that would decide if they formed a cluster now.</summary>
+    /// <summary>The first late node would be the deciding node if the cluster were formed now.</summary>
     [Fact]
     public void One_late_node_does_not_answer_another_on_behalf_of_the_cluster()
     {

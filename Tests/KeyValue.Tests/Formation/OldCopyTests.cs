@@ -11,14 +11,14 @@ public sealed class OldCopyTests
     private static readonly NodeName N1 = new("node-1"), N2 = new("node-2"), N3 = new("node-3");
 
     [Fact]
-    public void It_is_refused_before_it_helps_to_forget_an_acknowledged_write()
+    public void An_old_copy_is_refused_before_it_can_lose_an_acknowledged_write()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
         cluster.CrashNode(N3);
         SimulatedDisk old = cluster.Disks[N3].Clone();
         Start(cluster, N3);
-        // The only one that stays has not got the write.
+        // N2 misses the write. Later it is the only node that the old copy can meet.
         cluster.CrashNode(N2);
         cluster.Put(client, "paid", "yes");
         cluster.CrashNode(N1);
@@ -29,7 +29,7 @@ public sealed class OldCopyTests
         RequireRefused(cluster, N3);
         Assert.Null(cluster.LeaderOf(First));
 
-        // Its folder remembers that, also where nobody is left who knows better.
+        // The folder records the refusal, so it is refused even when no other node is running.
         cluster.CrashNode(N3);
         cluster.CrashNode(N2);
         RequireRefused(cluster, N3);
@@ -41,7 +41,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void It_is_refused_also_if_the_node_was_never_restarted_in_between()
+    public void An_old_copy_is_refused_even_if_the_node_was_never_restarted_in_between()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -52,7 +52,7 @@ public sealed class OldCopyTests
         old.Crash();
         cluster.Disks[N3] = old;
         RequireRefused(cluster, N3);
-        // The others go on, and nobody has changed the copy but for the word that it is old.
+        // The other nodes keep serving. The copy is unchanged, except that it is marked as old.
         cluster.Put(client, "k", "w");
     }
 
@@ -77,7 +77,7 @@ public sealed class OldCopyTests
 
     /// <summary>That happens when a machine is restored together with its memory.</summary>
     [Fact]
-    public void A_running_node_stops_if_it_has_less_than_it_once_told()
+    public void A_running_node_stops_if_its_folder_holds_less_than_it_once_reported()
     {
         StoreCluster cluster = StoreCluster.Start();
         StoreNode restored = cluster.Nodes[N3];
@@ -97,7 +97,7 @@ public sealed class OldCopyTests
         Assert.Equal(written, cluster.Nodes[N1].Storage.Written);
     }
 
-    /// <summary>It holds no formation record, and so looks like the folder of a node that was never part of anything.</summary>
+    /// <summary>Such a copy has no formation record, so it looks like the folder of a new node.</summary>
     [Fact]
     public void A_copy_made_before_the_cluster_formed_is_refused_too()
     {
@@ -108,13 +108,13 @@ public sealed class OldCopyTests
         SimulatedDisk old = cluster.Disks[N3].Clone();
         foreach (NodeName node in cluster.Names) cluster.StartNode(node);
         cluster.RunUntil(cluster.AllGroupsHaveLeaders, Seconds(5), "the cluster works");
-        // The only one that stays has not got the write.
+        // N2 misses the write, and is the only node that stays up.
         cluster.Isolate(N2);
         cluster.Put(cluster.CreateClient(), "paid", "yes");
         cluster.CrashNode(N1);
         cluster.CrashNode(N3);
         cluster.Disks[N3] = old;
-        // What nodes say of folders is lost for a while.
+        // The messages about folders are lost for a while.
         cluster.Network.Heal();
         cluster.Network.Filter = (_, _, frame) => !FormationMessage.IsFormationFrame(frame.Span)
             || FormationMessage.Decode(frame.Span) is not (FolderTold or FolderAnswer);
@@ -125,9 +125,11 @@ public sealed class OldCopyTests
         RequireRefused(cluster, N3);
     }
 
-    /// <summary>It knows of no other node, and would lead its groups alone beside the others.</summary>
+    /// <summary>
+    /// The copy knows of no other node, so it would lead its groups apart from the rest of the cluster.
+    /// </summary>
     [Fact]
-    public void A_copy_made_when_the_node_was_the_only_one_is_found_out_by_those_that_joined()
+    public void A_copy_from_a_single_node_cluster_is_detected_by_nodes_that_joined_later()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 1, Controller = new ControllerOptions() });
         KvClient client = cluster.CreateClient();
@@ -151,7 +153,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void One_that_is_found_out_late_stops_at_once_also_while_its_disk_hangs()
+    public void An_old_copy_that_is_detected_late_stops_at_once_even_if_its_disk_hangs()
     {
         StoreCluster cluster = StoreCluster.Start();
         cluster.CrashNode(N2);
@@ -162,7 +164,7 @@ public sealed class OldCopyTests
         cluster.CrashNode(N1);
         cluster.CrashNode(N3);
         cluster.Disks[N3] = old;
-        // The other one knows nothing of what is missing.
+        // N2 does not know of the writes that the copy lacks.
         Start(cluster, N2, N3);
         Replica replica = cluster.ReplicaOn(N3);
         cluster.Disks[N3].HangFlushes();
@@ -175,7 +177,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void A_copy_to_which_nothing_was_written_since_is_as_good_as_the_folder()
+    public void A_copy_is_accepted_if_nothing_was_written_since_it_was_made()
     {
         StoreCluster cluster = StoreCluster.Start();
         cluster.Put(cluster.CreateClient(), "k", "v");
@@ -204,7 +206,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void Groups_that_have_a_majority_go_on_where_the_cluster_has_none()
+    public void Groups_with_a_majority_serve_although_the_cluster_has_none()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 7, Groups = 2 });
         KvClient client = cluster.CreateClient();
@@ -217,7 +219,7 @@ public sealed class OldCopyTests
 
     /// <summary>The others may be gone for good, and none of them has its data.</summary>
     [Fact]
-    public void A_node_goes_on_alone_where_each_group_has_one_replica()
+    public void A_node_serves_alone_if_each_group_has_one_replica()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {
@@ -232,7 +234,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void A_node_that_meets_nobody_serves_nothing()
+    public void A_node_that_reaches_no_other_node_serves_nothing()
     {
         StoreCluster cluster = StoreCluster.Start();
         foreach (NodeName node in cluster.Names) cluster.CrashNode(node);
@@ -243,7 +245,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void Folders_of_earlier_programs_begin_to_be_remembered()
+    public void Folders_of_earlier_versions_are_tracked_after_an_upgrade()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -289,9 +291,9 @@ public sealed class OldCopyTests
         }
     }
 
-    /// <summary>While a cluster is brought to this version node by node.</summary>
+    /// <summary>This happens during a rolling upgrade to this version.</summary>
     [Fact]
-    public void Nodes_that_run_an_earlier_program_are_spoken_with_as_ever()
+    public void A_node_still_works_with_nodes_that_run_an_earlier_version()
     {
         StoreCluster cluster = StoreCluster.Start();
         FormationRecord record = cluster.Nodes[N1].Formation;
@@ -311,28 +313,29 @@ public sealed class OldCopyTests
     }
 
     [Theory]
-    [InlineData(1, 10, true)] // As much as it had when that life ended.
+    [InlineData(1, 10, true)] // Exactly what the folder had written when that life ended.
     [InlineData(1, 11, false)]
     [InlineData(2, 20, true)]
     [InlineData(2, 21, false)]
-    [InlineData(3, 99, true)] // Said of the present life, late.
-    [InlineData(4, 1, false)] // A life that it does not remember.
-    public void A_folder_has_what_others_know_or_is_older(ulong life, ulong written, bool remembers)
+    [InlineData(3, 99, true)] // A late report about the current life.
+    [InlineData(4, 1, false)] // A life that the folder does not remember.
+    public void A_folder_is_an_old_copy_if_it_lacks_writes_that_others_know_of(
+        ulong life, ulong written, bool remembers)
     {
         var folder = new FolderHistory([new(1, 0), new(2, 10), new(3, 20)], 25);
         Assert.Equal(remembers, folder.Remembers(new FolderLife(life, written)));
     }
 
-    /// <summary>As when another node was away while this one was started so often.</summary>
+    /// <summary>This happens if a node restarts many times while another node is down.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(FolderHistory.MostLives - 1)]
     [InlineData(FolderHistory.MostLives)]
     [InlineData(FolderHistory.MostLives + 1)]
     [InlineData(2 * FolderHistory.MostLives)]
-    public void A_folder_is_not_older_however_many_lives_it_had_since_others_heard_of_it(int lives)
+    public void A_folder_is_not_taken_for_an_old_copy_however_often_its_node_restarted_unseen(int lives)
     {
-        // Each life writes at least that it began.
+        // Each life writes at least the record of its start.
         var known = new FolderLife(Id: 1, Written: 10);
         var own = new List<FolderLife> { new(Id: 1, Written: 9) };
         for (int i = 0; i < lives; i++) own.Add(new FolderLife((ulong)i + 2, Written: 10 + (ulong)i));
@@ -341,13 +344,13 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void A_formation_record_as_large_as_they_get_is_kept_with_what_is_remembered_of_folders()
+    public void The_largest_formation_record_is_stored_together_with_the_folder_histories()
     {
         const int KeyBytes = 4000;
         byte[][] keys = [.. Enumerable.Range(1, 130).Select(i => Enumerable.Repeat((byte)i, KeyBytes).ToArray())];
         FormationPlan plan = FormationPlan.Create([N1], keys, new StoreLimits());
         FormationNode[] nodes = [new(N1, new StoreId(Guid.NewGuid()))];
-        // Nodes have joined since it was formed.
+        // Nodes have joined since the cluster was formed.
         FormationNode[] joined =
             [.. Enumerable.Range(1, 1000).Select(i => new FormationNode(new($"joined-{i}"), new StoreId(Guid.NewGuid())))];
         FormationRecord record =
@@ -358,7 +361,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void What_is_remembered_of_folders_is_read_as_it_was_written()
+    public void Folder_histories_round_trip()
     {
         FormationRecord record = new(new ClusterId(Guid.NewGuid()), [new(N1, new StoreId(Guid.NewGuid()))],
             FormationPlan.Create([N1], [], new StoreLimits()).Groups, new StoreLimits());

@@ -7,8 +7,8 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
 /// <summary>
-/// What MIT's lab 2 bounds, measured on the whole store: three nodes, a heartbeat every 100 ms. A request and its reply
-/// are two messages here and one RPC there, so these bounds are the stricter ones.
+/// Checks the bounds of MIT's lab 2 on the whole store, with three nodes and a heartbeat every 100 ms. A request and
+/// its reply count as two messages here but as one RPC there, so these bounds are stricter.
 /// </summary>
 public class MitBoundsTests(ITestOutputHelper output)
 {
@@ -82,7 +82,7 @@ public class MitBoundsTests(ITestOutputHelper output)
         output.WriteLine($"{committed} entries in {wire.Messages} messages and {wire.Frames} frames, "
             + $"{wire.Of<Heartbeat>()} heartbeats");
         Assert.Equal((ulong)Entries, committed);
-        // An entry goes to two followers, once, and nothing but time makes a leader send heartbeats.
+        // Each entry is sent once to each of two followers. Only the timer makes a leader send heartbeats.
         Assert.Equal(2 * Entries, wire.Entries);
         Assert.InRange(wire.Of<Heartbeat>(), 0, 4);
         Assert.InRange(wire.Messages, 4, 42);
@@ -99,7 +99,7 @@ public class MitBoundsTests(ITestOutputHelper output)
         for (int i = 0; i < Entries; i++) cluster.Put(client, "k", $"{i}");
         output.WriteLine($"{wire.Of<AppendEntries>()} appends, {wire.Of<Heartbeat>()} heartbeats, "
             + $"{wire.Messages} messages");
-        // An entry goes to two followers, once.
+        // Each entry is sent once to each of two followers.
         Assert.Equal(2 * Entries, wire.Of<AppendEntries>());
         Assert.InRange(wire.Of<AppendEntries>() + wire.Of<Heartbeat>(), 2 * Entries, 42);
     }

@@ -70,7 +70,7 @@ public sealed class MitShardTests
         cluster.WaitUntilEven();
         Expect(cluster, client, "b");
         RequireNoStrays(cluster);
-        // It serves what it has now.
+        // The restarted node must serve its current replicas.
         Leave(cluster, cluster.Names[0]);
         Leave(cluster, cluster.Names[1]);
         Expect(cluster, client, "b");
@@ -160,7 +160,7 @@ public sealed class MitShardTests
         StoreCluster cluster = Start();
         KvClient client = cluster.CreateClient(new KvClientOptions { Timeout = Seconds(1) });
         Write(cluster, client, "a");
-        // Nothing moves but what is moved here.
+        // Only the test moves replicas.
         cluster.Administer(new SwitchBalanceRequest(On: false));
         // A group's new replica hears nothing, so that its move does not end.
         Enter(cluster, Late);
@@ -171,7 +171,7 @@ public sealed class MitShardTests
         cluster.Administer(new MoveReplicaRequest(stuck, cluster.Names[0], Late[0]));
         Assert.Equal(AdministrationStatus.Done,
             cluster.Complete(new MoveReplicaRequest(moved, cluster.Names[0], Late[1])).Status);
-        // Every key, those of both groups among them, is served within a call's second.
+        // Every key is served within a call's one-second timeout, including the keys of these two groups.
         Expect(cluster, client, "a");
         Write(cluster, client, "b");
         Expect(cluster, client, "b");
@@ -234,7 +234,7 @@ public sealed class MitShardTests
         node.Replicas.All(r => cluster.DescriptorOf(r.Group).Replicas.Any(m => m.Id == r.Id && m.Node == node.Name))),
         Seconds(60), "no removed replica is left");
 
-    /// <summary>Spread over all the groups.</summary>
+    /// <summary>The keys are spread over all groups.</summary>
     private static string Key(int i) => $"{(char)('!' + (i * 2))}{i:D2}";
 
     private static void Write(StoreCluster cluster, KvClient client, string value)

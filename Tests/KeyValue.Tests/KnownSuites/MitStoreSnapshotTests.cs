@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>The cases of MIT lab 3B (4B of 6.5840): a store on one group that cuts its log.</summary>
+/// <summary>The cases of MIT lab 3B (4B of 6.5840): a store with one group that compacts its log.</summary>
 [Trait("Raft", "§7")]
 public class MitStoreSnapshotTests(ITestOutputHelper output)
 {
@@ -31,7 +31,7 @@ public class MitStoreSnapshotTests(ITestOutputHelper output)
         foreach (NodeName node in store.Cluster.Names) RequireShortLog(store.Cluster, node);
         Assert.Equal(0, wire.Of<SnapshotChunk>());
 
-        // The one left behind and one other are the majority now: without the snapshot nothing can go on.
+        // The lagging node and one other now form the majority, so the group needs the snapshot to go on.
         NodeName ahead = store.Cluster.Followers().First(node => node != behind);
         NodeName old = store.Cluster.Leader();
         store.Part([old]);

@@ -15,7 +15,7 @@ public class MitStoreTests(ITestOutputHelper output)
     [Fact]
     public void One_client() => SuiteRun.Require(Once, output);
 
-    /// <summary>Over a network and disks that take their time; a third of a heartbeat interval each.</summary>
+    /// <summary>The network and the disks have latency. Each append may take a third of a heartbeat interval.</summary>
     [Fact]
     public void A_thousand_appends_one_after_the_other_take_less_than_33_ms_each() =>
         output.WriteLine(SuiteSpeed.Require(logLimitBytes: null));

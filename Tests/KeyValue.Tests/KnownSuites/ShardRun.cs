@@ -8,7 +8,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>One case of the routine that TinyKV 3B's configuration changes and splits share.</summary>
+/// <summary>The options for one of TinyKV 3B's cases about configuration changes and splits.</summary>
 internal sealed record ShardOptions
 {
     public int Clients { get; init; } = 1;
@@ -24,10 +24,10 @@ internal sealed record ShardOptions
     /// <summary>At the end of every round all nodes lose their power and start again a second later.</summary>
     public bool HasRestarts { get; init; }
 
-    /// <summary>The log size that triggers a snapshot; null: no limit.</summary>
+    /// <summary>The log size that triggers a snapshot; null if there is no limit.</summary>
     public int? LogLimitBytes { get; init; }
 
-    /// <summary>Replicas, those of leaders among them, are moved to other nodes all the time.</summary>
+    /// <summary>Replicas, including leaders, are moved to other nodes all the time.</summary>
     public bool HasMoves { get; init; } = true;
 
     /// <summary>The largest group is split once per round.</summary>
@@ -128,14 +128,14 @@ internal sealed class ShardRun
         GroupId[] groups = _cluster.GroupIds();
         GroupDescriptor group = _cluster.DescriptorOf(groups[_random.Next(groups.Length)]);
         NodeName[] others = [.. _cluster.Names.Where(name => group.Replicas.All(r => r.Node != name))];
-        // Every third time it is the leader who goes.
+        // About every third move is that of the leader.
         NodeName from = _random.Next(3) == 0 && _cluster.LeaderOf(group.Group) is { } leader
             ? leader
             : group.Replicas[_random.Next(group.Replicas.Count)].Node;
         return new MoveReplicaRequest(group.Group, from, others[_random.Next(others.Length)]);
     }
 
-    /// <summary>An administrator asks and does not wait for it.</summary>
+    /// <summary>Sends an administration request without waiting for the answer.</summary>
     private void Ask(AdministrationRequest request) => _asked.Add(
         _cluster.Begin(() => new AdministrationClient(_cluster, _cluster.Time, Seconds(2)).AskAsync(request)));
 
@@ -155,7 +155,7 @@ internal sealed class ShardRun
         _cluster.RunUntil(() => _cluster.Names.All(_cluster.IsFormed), Seconds(30), "all nodes are up");
     }
 
-    /// <summary>Every move has ended, and what was moved away is gone.</summary>
+    /// <summary>Requires that every move has ended and that the old replicas are gone.</summary>
     private void RequireSettled()
     {
         _cluster.RunUntil(() => _asked.TrueForAll(asked => asked.HasEnded), Seconds(30), "all requests have ended");
@@ -199,7 +199,7 @@ internal sealed class ShardRun
             _cluster.ReplicaOn(_cluster.Leader(group), group).LogBytes <= 8 * limit), $"a log is too long: {done}");
     }
 
-    /// <summary>Ids are never used twice, so each tells of one replica that was added.</summary>
+    /// <summary>Counts the added replicas by their ids, which are never reused.</summary>
     private long NewReplicas => _cluster.GroupIds()
         .Sum(group => (long)_cluster.DescriptorOf(group).HighestReplica.Value - Formed.Length);
 

@@ -4,8 +4,10 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>A client of a <see cref="SuiteRun"/>: knows what it has written, and so what it must read. Every call must
-/// succeed in the end.</summary>
+/// <summary>
+/// A client of a <see cref="SuiteRun"/>. It checks its reads against what it has written. Every call must eventually
+/// succeed.
+/// </summary>
 internal abstract class SuiteClient(int number, KvClient store, Random random, SuiteHistory history)
 {
     public int Writes { get; protected set; }
@@ -28,7 +30,7 @@ internal abstract class SuiteClient(int number, KvClient store, Random random, S
             _ => new RandomKeyClient(number, clients, store, random, history),
         };
 
-    /// <summary>Works until it is told to stop, and ends the call under way then.</summary>
+    /// <summary>Makes calls until it is told to stop, and finishes the call that is under way then.</summary>
     public async Task<bool> RunAsync(VirtualTime time, TimeSpan longestPause, Func<bool> stop)
     {
         await BeginAsync();
@@ -41,7 +43,7 @@ internal abstract class SuiteClient(int number, KvClient store, Random random, S
         return true;
     }
 
-    /// <summary>Compares all it has written in this round with what is there.</summary>
+    /// <summary>Compares everything that the client wrote in this round with the store's content.</summary>
     public abstract Task EndAsync();
 
     protected virtual Task BeginAsync() => Task.CompletedTask;
@@ -76,7 +78,7 @@ internal abstract class SuiteClient(int number, KvClient store, Random random, S
             Writes++;
         }
 
-        // Equal texts: every token is there, once, in the order of its appends.
+        // Equal texts prove that every token is there once, in the order of the appends.
         protected override async Task ReadAsync()
         {
             Assert.Equal(_all.ToString(), await History.GetAsync(Number, Store, Key));

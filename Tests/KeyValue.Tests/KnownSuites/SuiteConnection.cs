@@ -17,10 +17,10 @@ internal sealed class SuiteConnection(StoreCluster cluster, Random random) : ISt
 
     public bool IsUnreliable { get; set; }
 
-    /// <summary>The nodes the client reaches; null: all.</summary>
+    /// <summary>The nodes that the client reaches; null if it reaches all.</summary>
     public IReadOnlyCollection<NodeName>? Reach { get; set; }
 
-    /// <summary>Requests and replies lost.</summary>
+    /// <summary>How many requests and replies were lost.</summary>
     public int Lost { get; private set; }
 
     public async ValueTask<StoreRoutes?> GetRoutesAsync()

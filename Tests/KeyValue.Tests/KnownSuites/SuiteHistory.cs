@@ -5,8 +5,7 @@ using Recorded = Orleans.Raft.Linearizability.Operation;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>Makes the calls of all clients and records them. A call that fails fails its client, and so the
-/// test.</summary>
+/// <summary>Makes and records the calls of all clients. If a call fails, its client and the test fail.</summary>
 internal sealed class SuiteHistory(VirtualTime time)
 {
     private const string Group = "g1";
@@ -30,7 +29,7 @@ internal sealed class SuiteHistory(VirtualTime time)
         return value;
     }
 
-    /// <summary>All rows of a range that nobody else writes meanwhile: several pages are as good as one.</summary>
+    /// <summary>Scans a range that no other client writes, so that several pages count as one atomic read.</summary>
     public async Task<List<KeyValuePair<string, string>>> ScanAsync(int client, KvClient store, string start,
         string end)
     {

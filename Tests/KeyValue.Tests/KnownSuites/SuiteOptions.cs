@@ -1,19 +1,23 @@
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>What the clients of a <see cref="SuiteRun"/> do.</summary>
+/// <summary>The work that the clients of a <see cref="SuiteRun"/> do.</summary>
 internal enum SuiteWorkload
 {
-    /// <summary>Each appends to its own key and compares what it reads with all it has appended, as MIT's do.</summary>
+    /// <summary>
+    /// Each client appends to its own key and compares its reads with its appends, as in MIT's tests.
+    /// </summary>
     Appends,
 
-    /// <summary>Each puts rows of its own and compares a scan over them with all it has put, as TinyKV's do.</summary>
+    /// <summary>Each client puts its own rows and compares a scan with its puts, as in TinyKV's tests.</summary>
     Rows,
 
-    /// <summary>All append to, put and read any key; only the history tells whether that was right.</summary>
+    /// <summary>
+    /// All clients append to, put and read any key. Only the history shows whether the answers were right.
+    /// </summary>
     RandomKeys,
 }
 
-/// <summary>One case of the routine that the suites of TinyKV and MIT share.</summary>
+/// <summary>The options for one case of the TinyKV and MIT suites.</summary>
 internal sealed record SuiteOptions
 {
     public required SuiteWorkload Workload { get; init; }
@@ -34,10 +38,10 @@ internal sealed record SuiteOptions
     /// <summary>At the end of every round all nodes lose their power and start again a second later.</summary>
     public bool HasRestarts { get; init; }
 
-    /// <summary>The log size that triggers a snapshot; null: no limit.</summary>
+    /// <summary>The log size that triggers a snapshot; null if there is no limit.</summary>
     public int? LogLimitBytes { get; init; }
 
-    /// <summary>The unit in which the log on disk grows: the limit, as far as a segment can be that small.</summary>
+    /// <summary>The size of a log segment. If the log has a limit, this is that limit, but at least 4 KiB.</summary>
     public int SegmentBytes => LogLimitBytes is { } limit ? Math.Max(limit, 4096) : 1 << 20;
 
     public int Rounds { get; init; } = 3;

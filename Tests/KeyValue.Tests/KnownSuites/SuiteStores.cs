@@ -49,8 +49,10 @@ internal class SharedKey
     public void Restrict(int client, IReadOnlyCollection<NodeName>? reach) => _connections[client].Reach = reach;
 }
 
-/// <summary>Five nodes parted in two: the leader is left with one other, and every client reaches its own side
-/// only.</summary>
+/// <summary>
+/// Five nodes in two partitions. The leader shares its side with one other node, and each client reaches only its own
+/// side.
+/// </summary>
 internal sealed class PartedStore : SharedKey
 {
     public const int InMajority = 0;
@@ -87,7 +89,7 @@ internal sealed class PartedStore : SharedKey
             await Clients[Writer].PutAsync(Bytes.Of("1"), Bytes.Of("15"));
             return true;
         });
-        // Until the old leader's lease is over it may answer from what it has; the read comes after that.
+        // The old leader may serve reads until its lease ends, so begin the read after that.
         Cluster.RunFor(Seconds(1));
         _read = Cluster.Begin(async () =>
             await Clients[Reader].GetAsync(Bytes.Of("1")) is { } value ? Bytes.Text(value.Span) : null);
@@ -109,7 +111,7 @@ internal sealed class PartedStore : SharedKey
     }
 }
 
-/// <summary>One client's appends, one after the other, on a network and disks that take their time.</summary>
+/// <summary>Times one client's sequential appends, with latency in the network and the disks.</summary>
 internal static class SuiteSpeed
 {
     private const int Appends = 1000;

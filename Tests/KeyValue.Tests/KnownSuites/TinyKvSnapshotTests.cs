@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>The cases of TinyKV 2C: one group that cuts its log, under faults.</summary>
+/// <summary>The cases of TinyKV 2C: one group that compacts its log, under faults.</summary>
 [Trait("Raft", "§7")]
 public class TinyKvSnapshotTests(ITestOutputHelper output)
 {
@@ -51,7 +51,7 @@ public class TinyKvSnapshotTests(ITestOutputHelper output)
         Assert.Equal(2 * Keys, expected.Length);
         Assert.Equal(2 * Keys - 2, expected.Count(value => value is not null));
         Assert.Equal(expected, Contents(cluster, behind));
-        // And so it is after a restart, from the snapshot it was sent.
+        // After a restart the node recovers the same content from the snapshot that it received.
         cluster.CrashNode(behind);
         cluster.StartNode(behind);
         cluster.RunUntil(() => cluster.Nodes.GetValueOrDefault(behind)?.Find(First) is not null, Seconds(30),
@@ -83,7 +83,7 @@ public class TinyKvSnapshotTests(ITestOutputHelper output)
     private static void Put(StoreCluster cluster, KvClient client, string key, string value, ColumnFamily family) =>
         cluster.Run(() => client.PutAsync(Bytes.Of(key), Bytes.Of(value), family));
 
-    /// <summary>What a node's own replica holds of all keys the test writes.</summary>
+    /// <summary>The values that a node's own replica has for the test's keys.</summary>
     private static string?[] Contents(StoreCluster cluster, NodeName node)
     {
         var reads = new ReadBatchWriter();

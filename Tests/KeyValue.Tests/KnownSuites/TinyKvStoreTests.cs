@@ -34,7 +34,7 @@ public class TinyKvStoreTests(ITestOutputHelper output)
         NodeName[] others = cluster.Followers();
         Term term = cluster.ReplicaOn(old).Status.Term;
 
-        // The leader stays on the side of the majority: nothing changes for anyone there.
+        // The leader stays with the majority, so that side works as before.
         cluster.Network.Part([old, others[0], others[1]], others[2..]);
         cluster.Put(client, "k1", "v1");
         cluster.RunFor(Seconds(3));
@@ -45,7 +45,7 @@ public class TinyKvStoreTests(ITestOutputHelper output)
         cluster.WaitForEqualReplicas();
         Assert.Equal((old, term), (cluster.Leader(), cluster.ReplicaOn(old).Status.Term));
 
-        // The leader is left with one other: the three elect another, and the old one keeps what it had.
+        // The leader is left with one follower. The other three elect a new leader, and the old one keeps its old data.
         cluster.Network.Part([old, others[0]], others[1..]);
         cluster.Put(client, "k1", "changed");
         Assert.Equal("changed", cluster.Get(client, "k1"));
@@ -88,7 +88,7 @@ public class TinyKvStoreTests(ITestOutputHelper output)
     public void Restarts_partitions_and_an_unreliable_network() => SuiteRun.Require(
         FiveClients with { HasRestarts = true, HasPartitions = true, IsUnreliable = true }, output);
 
-    /// <summary>What a node's own replica holds.</summary>
+    /// <summary>The value that a node's own replica has for a key.</summary>
     internal static string? StaleOn(StoreCluster cluster, NodeName node, string key) =>
         cluster.Execute(cluster.ReplicaOn(node), ReadOf(key, RequestKind.StaleRead)).ValueText();
 }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Liveness;
 
-/// <summary>Who is suspected, and who is told of it.</summary>
+/// <summary>Tests which nodes are suspected, and which watchers are notified.</summary>
 public class NodeLivenessTests
 {
     private static readonly NodeName s_peer = new("node-2");
@@ -81,7 +81,7 @@ public class NodeLivenessTests
         _liveness.Heard(s_peer, bootNonce: 9, sequence: 2);
         _liveness.Heard(s_peer, bootNonce: 7, sequence: 3);
         Assert.Equal(1, _watcher.Told);
-        // Nor do they show that it lives.
+        // Late frames also do not count as a sign of life.
         Run(500);
         Assert.False(_liveness.IsSuspected(s_peer));
         _liveness.Heard(s_peer, bootNonce: 9, sequence: 2);

@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Liveness;
 
-/// <summary>Groups that nobody uses cost nothing, and are there when somebody does.</summary>
+/// <summary>Tests that idle groups cost nothing, and that they serve as soon as they are used.</summary>
 public class SilentGroupTests
 {
     private const int Groups = 6;
@@ -25,7 +25,7 @@ public class SilentGroupTests
         };
         cluster.RunFor(Seconds(60));
         Assert.Equal(0, others);
-        // Six pairs, ten times a second.
+        // Each of three nodes sends to two others, ten times a second.
         Assert.InRange(liveness, 3500, 3606);
         RequireAsleep(cluster, cluster.Names);
     }
@@ -79,7 +79,7 @@ public class SilentGroupTests
         NodeName restarted = cluster.Leader();
         NodeName[] others = cluster.Followers();
         GroupId led = First;
-        // Block its replicas, which would campaign, so that the others hear only that it is alive.
+        // The node's replicas would campaign. Block their messages, so that the others hear only that it is alive.
         cluster.Network.Filter = (from, _, frame) => from != restarted || LivenessFrame.IsLivenessFrame(frame.Span)
             || cluster.Nodes.ContainsKey(restarted) == false || FormationMessage.IsFormationFrame(frame.Span);
         cluster.CrashNode(restarted);

@@ -11,7 +11,7 @@ public sealed class BirthTests
     private static readonly GroupId Child = new(2);
     private static readonly ReplicaId Id = new(1);
 
-    // Its host opens nothing by itself, so that a test decides the order.
+    // The host opens no replica by itself, so the test decides the order.
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
     {
         PerNode = options => options with { ReplicaWanted = null },
@@ -21,7 +21,7 @@ public sealed class BirthTests
     public BirthTests() => _node = _cluster.Nodes[_cluster.Names[0]];
 
     [Fact]
-    public void A_base_that_is_handed_over_while_its_replica_is_being_opened_is_not_missed()
+    public void The_first_state_from_a_split_is_not_missed_while_its_replica_is_being_opened()
     {
         _node.Create(Child, Id);
         Replica early = _cluster.Run(() => Replica.OpenAsync(_node, _node.FindOwn(Child)!, Lane));
@@ -47,7 +47,7 @@ public sealed class BirthTests
     }
 
     [Fact]
-    public void A_replica_that_is_told_to_go_stays_until_the_child_that_needs_its_log_has_a_snapshot()
+    public void A_removed_replica_stays_until_the_child_that_needs_its_log_has_a_snapshot()
     {
         _cluster.Put(_cluster.CreateClient(), "z", "v");
         Replica leader = _cluster.ReplicaOn(_cluster.Leader());

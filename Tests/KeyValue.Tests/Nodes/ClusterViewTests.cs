@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Nodes;
 
-/// <summary>What the nodes say of themselves, put together.</summary>
+/// <summary>Tests the view of the cluster that is built from the status of each node.</summary>
 public class ClusterViewTests
 {
     private static readonly NodeName[] Names = [new("node-1"), new("node-2"), new("node-3")];
@@ -13,7 +13,7 @@ public class ClusterViewTests
         Plan.Groups, Plan.Limits);
 
     [Theory]
-    // A replica that campaigns alone, with terms as high as it likes, deposes nobody.
+    // A replica that campaigns alone does not depose the leader, however high its term is.
     [InlineData("leader 3,follower 3,candidate 9", "node-1", 3ul)]
     [InlineData("leader 3,down 0,candidate 9", "node-1", 3ul)]
     // A majority is in a later term, so the old leader no longer counts.
@@ -23,7 +23,7 @@ public class ClusterViewTests
     [InlineData("leader 3,follower 5,follower 5", null, 5ul)]
     [InlineData("follower 3,follower 3,down 0", null, 3ul)]
     [InlineData("down 0,down 0,down 0", null, 0ul)]
-    public void The_leader_shown_is_the_latest_that_most_replicas_have_not_left_behind(string replicas, string? leader,
+    public void The_latest_leader_is_shown_unless_a_majority_is_in_a_later_term(string replicas, string? leader,
         ulong term)
     {
         var views = new List<NodeView>();

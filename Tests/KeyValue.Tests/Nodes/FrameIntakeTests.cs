@@ -5,8 +5,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Nodes;
 
-/// <summary>Frames that are not for this node, from a stranger, or damaged are refused and counted, and change
-/// nothing.</summary>
+/// <summary>
+/// Tests frames that are damaged, meant for another node, or sent by an unknown node. They are refused and counted, and
+/// change nothing.
+/// </summary>
 public class FrameIntakeTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 4, Groups = 2 });
@@ -94,10 +96,10 @@ public class FrameIntakeTests
             new EntryId(replica.Status.Term, new LogIndex(999_999)), new[] { entry }, LogIndex.Zero);
         for (int i = 0; i < 10; i++) replica.Deliver(leader, message);
         Assert.Equal(7, replica.DroppedMessages);
-        // Small ones are bounded too.
+        // Small messages count towards the bound too.
         for (int i = 0; i < 1000; i++) replica.Deliver(leader, new Heartbeat(replica.Status.Term, LogIndex.Zero, 1));
         Assert.InRange(replica.DroppedMessages, 990, 1007);
-        // Once its turn has come there is room again, and one alone may be larger than the bound.
+        // After the replica's turn the inbox has room again. A single message may exceed the bound.
         cluster.Scheduler.RunUntilIdle();
         long dropped = replica.DroppedMessages;
         var large = new LogEntry(replica.Status.Term, new LogIndex(1_000_000), EntryKind.Command, new byte[30_000]);
@@ -123,7 +125,7 @@ public class FrameIntakeTests
         return _node.RefusedMessages - before;
     }
 
-    /// <summary>A heartbeat of a term that nobody has.</summary>
+    /// <summary>A frame with a heartbeat from a term that no replica has reached.</summary>
     private static byte[] Frame(ClusterId cluster, StoreId from, StoreId to, MessageAddress address)
     {
         var writer = new FrameWriter();

@@ -30,7 +30,7 @@ public sealed class StoreClockTests
         }
     }
 
-    /// <summary>The leases of every host rest on it.</summary>
+    /// <summary>Leases depend on this in every host.</summary>
     [Fact]
     public void No_node_runs_on_the_systems_clock_which_stands_still_while_the_machine_sleeps()
     {

@@ -3,8 +3,9 @@ using static Orleans.Raft.KeyValue.Tests.Placement.PlacementWorld;
 
 namespace Orleans.Raft.KeyValue.Tests.Placement;
 
-/// <summary>Evening out: TinyKV's scheduler cases (3C), MIT's minimal movement (lab 4), zones, bytes,
-/// leaders.</summary>
+/// <summary>
+/// Tests balancing: TinyKV's scheduler cases (3C), MIT's minimal movement (lab 4), zones, bytes and leaders.
+/// </summary>
 public sealed class BalanceTests
 {
     private static readonly PlacementOptions Options = new() { MaxMoves = 100, MaxMovesPerNode = 100 };
@@ -42,7 +43,7 @@ public sealed class BalanceTests
         Assert.Empty(world.Decide());
     }
 
-    /// <summary>TinyKV's pending regions: one with a peer that is down or on the move is not scheduled again.</summary>
+    /// <summary>TinyKV's pending regions: a region is not scheduled again while a peer is down or moving.</summary>
     [Fact]
     public void A_group_that_is_changing_or_misses_a_replica_is_not_moved()
     {
@@ -86,7 +87,7 @@ public sealed class BalanceTests
         Assert.Equal(4, world.Decide().OfType<AddLearnerDecision>().Count());
     }
 
-    /// <summary>MIT lab 4, minimal transfers: exactly what the new nodes must hold moves, and only to them.</summary>
+    /// <summary>MIT lab 4, minimal transfers: only the new nodes' share of replicas moves, and only to them.</summary>
     [Theory]
     [InlineData(3, 1, 12, 100, 100)]
     [InlineData(4, 1, 37, 4, 2)]
@@ -154,7 +155,7 @@ public sealed class BalanceTests
     }
 
     [Fact]
-    public void Bytes_even_out_without_making_numbers_uneven()
+    public void Bytes_are_balanced_without_unbalancing_the_replica_counts()
     {
         PlacementWorld world = new PlacementWorld(Options with { ReplicaCount = 1, SplitBytes = long.MaxValue })
             .WithNodes(2);
@@ -181,7 +182,8 @@ public sealed class BalanceTests
     public void Leaders_are_balanced_through_intermediate_nodes()
     {
         PlacementWorld world = new PlacementWorld(Options with { ReplicaCount = 2 }).WithNodes(3);
-        // node-1 leads three, node-2 two, node-3 one, and node-1 and node-3 share no group: the way is over node-2.
+        // node-1 leads three groups, node-2 two, and node-3 one. node-1 and node-3 share no group, so the leaders must
+        // be balanced through node-2.
         world.Add(1, 10, 1, 2);
         world.Add(2, 10, 1, 2);
         world.Add(3, 10, 1, 2);

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue.Tests.Placement;
 
-/// <summary>Which small neighbours become one group by themselves, and which do not.</summary>
+/// <summary>Tests which small neighbouring groups are merged automatically.</summary>
 public sealed class MergeTests
 {
     private static readonly PlacementOptions Options = new() { MergeBytes = 1000, SplitBytes = 2000 };
@@ -75,7 +75,8 @@ public sealed class MergeTests
     [Fact]
     public void A_split_and_a_merge_never_undo_each_other()
     {
-        // Whatever the sizes: what is merged is far below what is split, and what was split is far above what is merged.
+        // For all sizes, a merged group is far too small to be split, and the halves of a split are far too large to be
+        // merged.
         var random = new Random(1);
         for (int round = 0; round < 1000; round++)
         {

@@ -17,7 +17,7 @@ public sealed class PlacementSimulationTests
         int replicas = world.Groups.Values.Sum(g => g.Members.Count);
         world.Run(100 + 40 * replicas);
         Require(world);
-        // Then things happen to it, and it comes to rest again.
+        // Then the cluster is changed, and must converge again.
         int joining = world.Nodes.Count + 1;
         world.Nodes[Name(joining)] = new ModelNode(Name(joining), world.Nodes[Name(1)].Zone);
         if (random.Next(2) == 0) world.Intend(1 + random.Next(world.Nodes.Count), NodeIntent.Draining);
@@ -41,7 +41,7 @@ public sealed class PlacementSimulationTests
     }
 
     [Fact]
-    public void Four_thousand_groups_are_decided_upon_within_the_allocation_of_a_round()
+    public void A_round_of_decisions_for_four_thousand_groups_allocates_at_most_30_MB()
     {
         PlacementWorld world = new PlacementWorld(new PlacementOptions()).WithNodes(9);
         for (int id = 1; id <= 4000; id++)
@@ -104,7 +104,7 @@ public sealed class PlacementSimulationTests
             bool isWhole = group.Members.All(m => up.Contains(m.Node));
             if (isWhole) Assert.Equal(Math.Min(zones, group.Members.Count), world.ZonesOf(group));
         }
-        // Without zones, and if all groups can be moved, numbers are even.
+        // The counts must be balanced if there are no zones and all groups can be moved.
         bool isFree = world.Groups.Values.All(g => g.Leader is not null && g.Members.All(m => up.Contains(m.Node)));
         if (up.Length == 0 || suspects > 0 || !isFree) return;
         if (world.Nodes.Values.Select(n => n.Zone).Distinct().Count() == 1)

@@ -15,7 +15,7 @@ internal sealed class PlacementWorld(PlacementOptions options)
 
     public bool IsBalanceOn { get; set; } = true;
 
-    /// <summary>Replicas that arrived in the place of others.</summary>
+    /// <summary>How many replicas have replaced others.</summary>
     public int Moves { get; private set; }
 
     public int Transfers { get; private set; }
@@ -55,8 +55,8 @@ internal sealed class PlacementWorld(PlacementOptions options)
 
     public IReadOnlyList<Decision> Decide() => PlacementController.Decide(Model(), Options);
 
-    /// <summary>Decides and obeys until nothing is left to do.</summary>
-    /// <returns>The rounds that it took.</returns>
+    /// <summary>Makes and carries out decisions until none are left.</summary>
+    /// <returns>The number of rounds.</returns>
     public int Run(int maxRounds)
     {
         for (int round = 0; round < maxRounds; round++)

@@ -3,7 +3,7 @@ using static Orleans.Raft.KeyValue.Tests.Placement.PlacementWorld;
 
 namespace Orleans.Raft.KeyValue.Tests.Placement;
 
-/// <summary>Rules of the placement controller, one situation each: what is under way, repairs, splits.</summary>
+/// <summary>Tests the placement rules for operations under way, repairs and splits, one situation at a time.</summary>
 public sealed class RepairTests
 {
     private static readonly PlacementOptions Options = new() { MaxMoves = 100, MaxMovesPerNode = 100 };

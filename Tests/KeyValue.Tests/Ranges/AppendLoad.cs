@@ -26,7 +26,7 @@ internal sealed class AppendLoad
         }
     }
 
-    /// <summary>Calls answered.</summary>
+    /// <summary>How many calls were answered.</summary>
     public int Answered { get; private set; }
 
     public void Stop()

@@ -3,10 +3,10 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Ranges;
 
-/// <summary>What goes wrong, again and again, while groups split and merge under load.</summary>
+/// <summary>Faults that are injected repeatedly while groups split and merge under load.</summary>
 internal static class Disturbances
 {
-    /// <summary>A share of requests and replies of clients, and of frames, is lost; frames come twice and late.</summary>
+    /// <summary>Loses a share of client requests, replies and frames. Also duplicates and delays frames.</summary>
     public static Action<StoreCluster, Random> Loss(double share) => (cluster, _) =>
     {
         cluster.ClientLoss = share;

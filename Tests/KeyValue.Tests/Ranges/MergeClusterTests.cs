@@ -28,7 +28,7 @@ public sealed class MergeClusterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_neighbour_takes_over_all_and_clients_with_old_routes_find_their_way(bool takesUpper)
+    public void A_neighbour_takes_over_all_rows_and_clients_with_old_routes_find_them(bool takesUpper)
     {
         StoreCluster cluster = StartSplit(1);
         KvClient client = cluster.CreateClient();
@@ -46,7 +46,7 @@ public sealed class MergeClusterTests
             Assert.Equal(4 * 3, node.Find(target)!.KeyValueBytes);
         }
         RequireEqual(cluster, target);
-        // And what was learned of the load before has no meaning any more.
+        // The merged group can be split again. The load measured before the merge no longer counts.
         Assert.Equal(SplitStatus.Split, Split(cluster, target, "m", new GroupId(9)).Status);
         Assert.Equal(4, Scan(cluster, client).Count);
     }
@@ -207,7 +207,7 @@ public sealed class MergeClusterTests
     public void Splits_and_merges_under_load_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
 
     [Fact]
-    public void A_scan_in_pages_goes_on_where_it_was_across_merges()
+    public void A_paged_scan_keeps_its_position_across_merges()
     {
         foreach (bool reverse in new[] { false, true })
         {
@@ -219,7 +219,7 @@ public sealed class MergeClusterTests
             cluster.RunUntil(() => cluster.LeaderOf(new GroupId(3)) is not null, Seconds(5), "the third has a leader");
             var found = new List<string>();
             ulong merges = 0;
-            // The middle one goes to a neighbour, and then that one to the other.
+            // The middle group is merged into one neighbour, and that neighbour into the other.
             (GroupId From, GroupId To)[] plan = reverse
                 ? [(Second, new GroupId(3)), (new GroupId(3), First)]
                 : [(Second, First), (First, new GroupId(3))];
@@ -256,7 +256,7 @@ public sealed class MergeClusterTests
             if (number < first) return await execute();
             if (number == first && arrived) await execute();
             if (number == first && !arrived) late = execute;
-            // Until the merge is over nothing comes through.
+            // No attempt is answered until the merge is over.
             if (number == first || cluster.Nodes.Values.First().Find(Second) is not null)
                 return GroupReply.Of(GroupReplyStatus.Unknown);
             return await execute();
@@ -322,7 +322,9 @@ public sealed class MergeClusterTests
     private static RangeMap RoutesOf(StoreCluster cluster) =>
         cluster.Run(async () => await cluster.GetRoutesAsync())!.Ranges;
 
-    /// <summary>Splits, merges to either side and gives merges up, while clients write and something goes wrong.</summary>
+    /// <summary>
+    /// Splits groups, merges them to either side and abandons merges, while clients write and faults occur.
+    /// </summary>
     private static void RunLoad(ulong seed, Action<StoreCluster, Random> disturb)
     {
         var random = new Random((int)seed);

@@ -14,8 +14,10 @@ internal enum MergeStep
     Thaw,
 }
 
-/// <summary>Does in a merge what the controller and the nodes' agents would: asks for each step until the groups say that it
-/// is done, whoever leads them meanwhile.</summary>
+/// <summary>
+/// Drives a merge in place of the controller and the node agents. It repeats each step until the groups report it done,
+/// even if their leaders change.
+/// </summary>
 internal sealed class MergeDrive(StoreCluster cluster, MergeId merge, GroupId source, GroupId target)
 {
     private int _parts;
@@ -32,7 +34,9 @@ internal sealed class MergeDrive(StoreCluster cluster, MergeId merge, GroupId so
     /// <summary>Called after each completed step.</summary>
     public Action<MergeStep>? Done { get; init; }
 
-    /// <summary>Ends when the merge has ended for both groups, the source's replicas gone or serving again.</summary>
+    /// <summary>
+    /// Runs until the merge has ended for both groups. The source's replicas are then gone, or serve again.
+    /// </summary>
     public async Task<MergeOutcome> RunAsync()
     {
         TimeSpan end = cluster.Time.Now + Patience;

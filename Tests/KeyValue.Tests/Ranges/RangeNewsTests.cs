@@ -17,7 +17,7 @@ public sealed class RangeNewsTests
         Running<bool> waiting = cluster.Begin(() => node.WaitForRangesAsync(before));
         cluster.RunFor(Seconds(5));
         Assert.False(waiting.HasEnded);
-        // What is known already is no news.
+        // A descriptor that the node already knows does not change the map.
         node.Learn(before.Groups[0]);
         cluster.RunFor(Seconds(1));
         Assert.False(waiting.HasEnded);

@@ -24,7 +24,7 @@ public sealed class SplitClusterTests
         Assert.Equal(SplitStatus.Split, answer.Status);
         TimeSpan before = cluster.Time.Now;
         foreach (string key in new[] { "a", "m", "z" }) Assert.Equal(key, cluster.Get(client, key));
-        // Its leader is elected within a few heartbeats, not after an election timeout.
+        // The new group's leader is elected within a few heartbeats, not after an election timeout.
         Assert.InRange(cluster.Time.Now - before, TimeSpan.Zero, TimeSpan.FromMilliseconds(400));
         Assert.Equal(cluster.Leader(), cluster.Leader(Second));
         foreach (string key in new[] { "a", "m", "z" }) cluster.Put(client, key, key + key);
@@ -58,14 +58,14 @@ public sealed class SplitClusterTests
         Split(cluster, First, "m", Second);
         LogIndex split = cluster.ReplicaOn(cluster.Leader()).Status.Commit;
         cluster.Put(client, "z", "w");
-        // The split is in no log any more.
+        // Write until compaction has removed the split from the logs.
         for (int i = 0; i < 60; i++) cluster.Put(client, $"a{i}", new string('v', 200));
         cluster.Put(client, "z", new string('w', 5000));
         NodeName leader = cluster.Leader(Second);
         NodeName other = cluster.Names.Single(name => name != leader && name != away);
         cluster.RunUntil(() => cluster.ReplicaOn(other, First).Core.Compacted.Index > split, Seconds(20),
             "the old group's log is compacted");
-        // Nothing of the new group reaches the member that was away before its leader is gone.
+        // The member that was away hears nothing from the new group's leader before that leader is gone.
         cluster.Network.Filter = (from, to, frame) => from != leader || to != away;
         cluster.Network.Heal();
         cluster.CrashNode(leader);
@@ -92,7 +92,7 @@ public sealed class SplitClusterTests
     }
 
     [Fact]
-    public void A_scan_in_pages_goes_on_where_it_was_across_splits()
+    public void A_paged_scan_keeps_its_position_across_splits()
     {
         foreach (bool reverse in new[] { false, true })
         {
@@ -194,7 +194,7 @@ public sealed class SplitClusterTests
         cluster.RunUntil(() => cluster.Nodes.GetValueOrDefault(full)?.Storage.FindReplica(Second).Snapshot is not null,
             Seconds(60), "the child has its snapshot");
         RequireEqual(cluster, First, Second);
-        // And then it is compacted.
+        // Now the parent's log can be compacted.
         KvClient client = cluster.CreateClient();
         for (int i = 0; i < 60; i++) cluster.Put(client, "a", new string('x', 100));
         cluster.RunUntil(() => cluster.Nodes[full].Storage.FindReplica(First).Snapshot?.Last.Index > split, Seconds(60),
@@ -257,7 +257,7 @@ public sealed class SplitClusterTests
     }
 
     [Fact]
-    public void Replicas_opened_again_go_on_also_while_the_childs_base_is_not_durable()
+    public void Reopened_replicas_work_even_before_the_first_state_of_the_child_is_durable()
     {
         StoreCluster cluster = Start(1, logBytes: 2048);
         NodeName full = CrowdOut(cluster);
@@ -383,8 +383,10 @@ public sealed class SplitClusterTests
         cluster.Run(() => cluster.ReplicaOn(cluster.Leader(group), group)
             .SplitAsync(key is null ? default(ReadOnlyMemory<byte>?) : Bytes.Of(key), child));
 
-    /// <summary>Splits the first group while one node has no room for snapshots, and writes so much that all would compact
-    /// their logs; returns that node.</summary>
+    /// <summary>
+    /// Splits the first group while one node has no room for snapshots, and returns that node. Writes enough to make
+    /// every node want to compact its log.
+    /// </summary>
     internal static NodeName CrowdOut(StoreCluster cluster)
     {
         KvClient client = cluster.CreateClient();
@@ -430,7 +432,7 @@ public sealed class SplitClusterTests
     private static bool IsHeld(StoreCluster cluster, NodeName node) =>
         cluster.Nodes[node].Storage.FindReplica(Second).Snapshot is null;
 
-    /// <summary>Splits again and again, wherever there is most, while clients write and something goes wrong.</summary>
+    /// <summary>Repeatedly splits the largest group, while clients write and faults occur.</summary>
     private static void RunLoad(ulong seed, Action<StoreCluster, Random> disturb)
     {
         var random = new Random((int)seed);
@@ -448,7 +450,7 @@ public sealed class SplitClusterTests
             var child = new GroupId(groups + 1);
             Running<SplitAnswer> split = cluster.Begin(() => leader.SplitAsync(null, child));
             cluster.RunFor(Seconds(1));
-            // An id is used up also by a split whose end is not known.
+            // A split with an unknown outcome also uses up a group id.
             if (!split.HasEnded || split.Result.Status is SplitStatus.Split or SplitStatus.Unknown) groups++;
         }
         cluster.Network.Heal();

@@ -57,7 +57,7 @@ public sealed class FullDiskTests
         _cluster.Disks[Small].TotalBytes -= 512 << 10;
         _cluster.Run(async () =>
         {
-            // These travel in one batch.
+            // The put and the delete are sent in one batch.
             Task put = _client.PutAsync("A", "1"), delete = _client.DeleteAsync(KeyOf(0));
             await Assert.ThrowsAsync<DiskFullException>(() => put);
             await delete;
@@ -117,7 +117,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void The_status_tells_space_and_the_slowest_flush_of_the_last_minute()
+    public void The_status_reports_disk_space_and_the_slowest_flush_of_the_last_minute()
     {
         _cluster.Disks[Small].HangFlushes();
         _cluster.Put(_client, "A", "1");

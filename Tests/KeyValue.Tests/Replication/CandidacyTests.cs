@@ -13,7 +13,7 @@ public class CandidacyTests
     public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5];
 
     [Theory, MemberData(nameof(Seeds))]
-    public void The_groups_of_a_new_cluster_are_led_by_their_first_replicas_on_all_nodes_alike(ulong seed)
+    public void The_first_replicas_lead_the_groups_of_a_new_cluster_and_are_spread_evenly(ulong seed)
     {
         StoreCluster cluster = Start(seed);
         Assert.All(cluster.Nodes.Values.First().Formation.Groups.Where(group => group.Group != GroupId.Meta),

@@ -48,7 +48,7 @@ public class ConfirmingTests
     {
         StoreCluster cluster = Start();
         NodeName leader = cluster.Leader();
-        // Their nodes do not learn of it, as if their question were on its way.
+        // The followers' ownership checks get no answer, so their nodes do not notice the other opening.
         foreach (NodeName follower in cluster.Followers())
         {
             _storages[follower].IsTaken = true;
@@ -75,8 +75,8 @@ public class ConfirmingTests
             [.. Enumerable.Range(0, 50).Select(_ => cluster.Begin(() => cluster.ReplicaOn(leader).ExecuteAsync(ReadOf("k"))))];
         cluster.RunFor(Seconds(0.3));
 
-        Assert.All(reads, read => Assert.Equal("v", read.Result.ValueText())); // By the followers.
-        // The replica's question that is under way, and the node's own.
+        Assert.All(reads, read => Assert.Equal("v", read.Result.ValueText())); // The followers confirmed the round.
+        // The replica has one ownership check under way, and the node may have one of its own.
         Assert.InRange(_storages[leader].Questions - asked, 1, 2);
     }
 

@@ -5,14 +5,14 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>No acknowledgement without the data being safe, whatever fails in the next instant.</summary>
+/// <summary>Tests that acknowledged data is safe, whatever fails right after the acknowledgement.</summary>
 public class DurabilityTests
 {
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 25).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_was_acknowledged_survives_when_the_power_of_a_majority_fails_that_very_moment(ulong seed)
+    public void Acknowledged_writes_survive_an_immediate_power_failure_of_a_majority(ulong seed)
     {
         StoreCluster cluster = Start(seed);
         var random = new Random((int)seed);
@@ -35,14 +35,14 @@ public class DurabilityTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Torn_and_lost_writes_of_a_single_node_take_nothing_acknowledged(ulong seed)
+    public void Torn_and_lost_writes_on_one_node_lose_no_acknowledged_data(ulong seed)
     {
         StoreCluster cluster = Start(seed, nodes: 1);
         KvClient client = cluster.CreateClient();
         for (int i = 0; i < 10; i++)
         {
             cluster.Put(client, $"k{i}", $"v{i}");
-            // One more is under way when the power fails.
+            // One more write is under way when the power fails.
             _ = cluster.Begin(() => client.CompareAndSetAsync(Bytes.Of("other"), null, Bytes.Of("x")));
             cluster.RunFor(TimeSpan.FromMilliseconds(i));
             cluster.CrashNode(cluster.Names[0], i % 2 == 0 ? CrashLoss.Everything : CrashLoss.Random);
@@ -64,7 +64,7 @@ public class DurabilityTests
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(20) },
         });
         var random = new Random((int)seed);
-        // Flushes take their time, so that there is always something not yet durable.
+        // Flushes are slow, so that some data is always not yet durable.
         foreach (SimulatedDisk disk in cluster.Disks.Values)
             disk.Latency = operation => operation.Kind == DiskOperationKind.Flush
                 ? new ValueTask(Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, 12)), cluster.Time))

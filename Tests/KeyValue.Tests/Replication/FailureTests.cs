@@ -7,8 +7,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>Disks that hang, fail or fill up, and broken invariants: what stops, what goes on, and what is said about
-/// it.</summary>
+/// <summary>
+/// Tests disks that hang, fail or fill up, and broken invariants. Each test checks what stops, what keeps working and
+/// what is reported.
+/// </summary>
 public class FailureTests
 {
     [Fact]
@@ -179,7 +181,7 @@ public class FailureTests
         Assert.Contains($"g1 could write no snapshot, so its log grows: Cannot {kind}", cluster.Nodes[node]
             .GetStatus().Problem);
         Assert.DoesNotContain(cluster.Disks[node].Files, f => f.StartsWith("snapshots/", StringComparison.Ordinal));
-        // After 1 s, and after 2 s more; all the while it works on.
+        // The replica retries after 1 s, and again after 2 s more. It keeps serving meanwhile.
         cluster.RunFor(Seconds(2.5));
         Assert.Equal(2, tries);
         cluster.Put(client, "k0", "y");
@@ -241,7 +243,7 @@ public class FailureTests
             "the node's replica stopped");
         RequireFailed(cluster, node, "Full");
         Assert.Equal(value, cluster.Get(client, "k59"));
-        // With room again, it has all that it had acknowledged, and catches up.
+        // Once its disk has room again, the node recovers everything that it acknowledged, and catches up.
         cluster.CrashNode(node);
         cluster.Disks[node].FreeBytes = null;
         cluster.StartNode(node);
@@ -265,7 +267,7 @@ public class FailureTests
         while (leader.Status.Commit == leader.Status.Applied && !write.HasEnded && cluster.Scheduler.RunOne())
         {
         }
-        // A second leader in one term: safety is lost, this replica must not go on.
+        // A second leader in the same term means that safety is lost, so this replica must stop.
         leader.Deliver(other, new Heartbeat(leader.Status.Term, LogIndex.Zero, 1));
         cluster.RunFor(TimeSpan.FromMilliseconds(1));
 

@@ -5,12 +5,14 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>A replica that was opened again: the older instance is powerless, the younger one knows all it
-/// promised.</summary>
+/// <summary>
+/// Tests a replica that is opened again. The older instance can do nothing, and the newer one keeps all of its
+/// promises.
+/// </summary>
 public class FencingTests
 {
     [Fact]
-    public void Opening_a_replica_again_stops_the_older_and_answers_all_who_wait_for_it()
+    public void Opening_a_replica_again_stops_the_older_instance_and_answers_its_waiting_requests()
     {
         StoreCluster cluster = StoreCluster.Start();
         NodeName node = cluster.Leader();
@@ -37,7 +39,7 @@ public class FencingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_fenced_replica_sends_writes_and_serves_nothing_whatever_it_is_given(bool isLeader)
+    public void A_fenced_replica_never_sends_or_writes_or_serves(bool isLeader)
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -91,7 +93,7 @@ public class FencingTests
         cluster.Network.Faults =
             new NetworkFaults { Delay = (TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(30)) };
         Running<GroupReply> read = cluster.Begin(() => leader.ExecuteAsync(ReadOf("k")));
-        // The round is at the followers; their answers are not back yet.
+        // The followers have received the read round, but their answers have not arrived yet.
         cluster.RunFor(TimeSpan.FromMilliseconds(40));
         Assert.False(read.HasEnded);
 
@@ -109,7 +111,7 @@ public class FencingTests
         cluster.RunFor(Seconds(1));
         NodeName node = cluster.Leader();
         Replica leader = cluster.ReplicaOn(node);
-        // No round can end: what is answered now is answered under the lease.
+        // No read round can complete, so only the lease can serve a read now.
         cluster.Isolate(node);
         Running<GroupReply> before = cluster.Begin(() => leader.ExecuteAsync(ReadOf("k", RequestKind.LeaseRead)));
         cluster.RunFor(TimeSpan.FromMilliseconds(1));
@@ -142,7 +144,7 @@ public class FencingTests
                 await client.AppendAsync(Bytes.Of("k"), Bytes.Of(suffix));
                 return true;
             });
-            // In the middle of it, a majority is opened again.
+            // A majority of the replicas is opened again while the append is under way.
             for (int steps = random.Next(40); steps > 0; steps--) cluster.Scheduler.RunOne();
             foreach (NodeName node in cluster.Names.OrderBy(_ => random.Next()).Take(2).ToArray()) cluster.Reopen(node);
             cluster.RunUntil(() => append.HasEnded, Seconds(30), "the append ended");

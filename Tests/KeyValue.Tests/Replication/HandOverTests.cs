@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>A node that is about to stop, and what it leads.</summary>
+/// <summary>Tests how a node that is about to stop hands over the groups that it leads.</summary>
 public class HandOverTests
 {
     [Fact]
@@ -52,7 +52,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void Nothing_is_left_to_hand_over_where_nobody_else_could_lead()
+    public void Nothing_is_handed_over_if_no_other_replica_could_lead()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 1 });
         Assert.Equal(0, cluster.Nodes[cluster.Leader()].HandOver());

@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue.Tests.Replication;
 public class LeadershipTests
 {
     [Fact]
-    public void A_leader_that_steps_down_answers_pending_writes_Unknown_and_one_may_have_been_applied_or_not()
+    public void A_leader_that_steps_down_answers_pending_writes_with_Unknown_whether_applied_or_not()
     {
         StoreCluster cluster = StoreCluster.Start();
         NodeName old = cluster.Leader();
@@ -25,7 +25,7 @@ public class LeadershipTests
         cluster.Put(client, "other", "1");
         cluster.Network.Heal();
         cluster.WaitForEqualReplicas();
-        // Another leader's entries took its place; the same write, sent again, is applied once.
+        // Another leader's entries have replaced the write. If it is sent again, it is applied once.
         Assert.Null(cluster.Get(client, "k"));
         Assert.Equal(AnswerStatus.Ok,
             cluster.Execute(cluster.ReplicaOn(cluster.Leader()), PutOf(session, 1, "k", "again")).Only().Status);
@@ -57,7 +57,7 @@ public class LeadershipTests
         cluster.RunFor(Seconds(1));
         NodeName behind = cluster.Followers()[0];
         NodeName leader = cluster.Leader();
-        // It hears neither entries nor that they are committed, only what it asks for.
+        // The follower gets no entries and cannot commit them, but still gets answers to its requests.
         cluster.Network.Filter = (from, to, frame) => to != behind || from != leader || !Carries<AppendEntries>(frame);
         cluster.Put(client, "k", "new");
         Assert.Equal("old", cluster.Execute(cluster.ReplicaOn(behind), ReadOf("k", RequestKind.StaleRead)).ValueText());
@@ -117,7 +117,7 @@ public class LeadershipTests
             served++;
             Assert.False(afterWrite, $"seed {seed}: a stale read was served");
         }
-        // Under its lease it did serve, for a while.
+        // The old leader did serve reads while its lease lasted.
         Assert.True(served > 0, $"seed {seed}: no read was served at all");
         Assert.True(reads.Count(r => r.AfterWrite) > 20, $"seed {seed}: too few reads came after the write");
     }

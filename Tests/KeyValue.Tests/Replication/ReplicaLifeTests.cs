@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>Replicas come to nodes and go from them while the store is used. Raft §6; Thesis §4.</summary>
+/// <summary>Tests adding and removing replicas while the store is in use. Raft §6; Thesis §4.</summary>
 [Trait("Raft", "§6")]
 public class ReplicaLifeTests
 {
@@ -64,7 +64,7 @@ public class ReplicaLifeTests
         Assert.Single(digests.Distinct());
     }
 
-    /// <summary>Until all members know that no change is under way.</summary>
+    /// <summary>Waits until all members know that no change is under way.</summary>
     private static void WaitUntilSettled(StoreCluster cluster) => cluster.RunUntil(() =>
     {
         if (cluster.FindDescriptor(First) is not { } group || cluster.LeaderOf(First) is null) return false;
@@ -109,7 +109,7 @@ public class ReplicaLifeTests
             Assert.Equal(GroupReplyStatus.NotLeader, cluster.Execute(added, ReadOf("k", kind)).Status);
         Assert.Equal(GroupReplyStatus.NotLeader,
             cluster.Execute(added, Unsessioned(Operation.OpenSession(1000))).Status);
-        // A restart changes nothing of that.
+        // The same holds after a restart.
         cluster.CrashNode(N4);
         cluster.StartNode(N4);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(N4, out StoreNode? node) && node.Find(First) is not null,
@@ -195,7 +195,7 @@ public class ReplicaLifeTests
         WaitUntilGone(cluster, down, id);
         cluster.RunFor(Seconds(5));
         Assert.Equal((leader, term), (cluster.Leader(), cluster.ReplicaOn(leader).Status.Term));
-        // Its id is used up, also for its own node.
+        // The removed replica's id cannot be used again, even on the same node.
         var readd = new MembershipChange { Add = [new Member(new ReplicaId(id), down)] };
         MembershipAnswer again = default;
         cluster.RunUntil(() => (again = cluster.Run(() => cluster.ChangeMembersOnceAsync(First, readd))).Outcome
@@ -204,7 +204,7 @@ public class ReplicaLifeTests
     }
 
     [Fact]
-    public void A_removed_learner_that_was_down_asks_and_is_told()
+    public void A_removed_learner_that_was_down_asks_and_learns_of_its_removal()
     {
         StoreCluster cluster = Start();
         cluster.AddLearner(First, N4);
@@ -239,7 +239,7 @@ public class ReplicaLifeTests
             cluster.RunFor(Seconds(2)); // Let messages that are really late arrive first.
             long late = node.LateMessages;
             int answers = 0;
-            // The node itself still says that it lives, and reports.
+            // The node itself still sends liveness frames and reports.
             cluster.Network.Sent = (from, to, frame) =>
                 answers += from == N4 && FrameReader.TryOpen(frame.Span, out _, out _) == FrameStatus.Ok ? 1 : 0;
             RaftMessage[] messages =
@@ -276,7 +276,7 @@ public class ReplicaLifeTests
         LeadFrom(cluster, N1);
         Assert.Equal(AnswerStatus.Ok, cluster.Execute(cluster.ReplicaOn(N1), append).Only().Status);
         Assert.Equal("x", cluster.Get(cluster.CreateClient(), "k"));
-        // After a restart of everything, too.
+        // The same holds after all nodes have restarted.
         foreach (NodeName node in cluster.Names) cluster.CrashNode(node);
         foreach (NodeName node in cluster.Names) cluster.StartNode(node);
         cluster.RunUntil(() => cluster.Nodes.Count == 5 && cluster.LeaderOf(First) is not null, Seconds(20),
@@ -295,7 +295,7 @@ public class ReplicaLifeTests
         cluster.CrashNode(N4);
         cluster.ChangeMembers(First, new MembershipChange { Remove = [new ReplicaId(4)] });
         Assert.Equal(new ReplicaId(5), cluster.AddLearner(First, N4));
-        // Sooner than it would ask by itself: the leader's messages to the new one show that something is amiss.
+        // The leader's messages to the new replica make the old one check its membership sooner than usual.
         cluster.StartNode(N4);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(N4, out StoreNode? node) && node.Find(First) is { } replica
             && replica.Id == new ReplicaId(5), Seconds(0.7), "the new replica is there");
@@ -318,7 +318,7 @@ public class ReplicaLifeTests
         Assert.False(leader.IsAsleep);
     }
 
-    /// <summary>r4 is added on node-4 by an entry that is undone, and so is added on node-5.</summary>
+    /// <summary>An entry adds r4 on node-4 and is then undone. Afterwards the same id is added on node-5.</summary>
     private static StoreCluster StartWithUndoneAddition(Func<ReadOnlyMemory<byte>, bool> passes)
     {
         StoreCluster cluster = Start();
@@ -330,7 +330,7 @@ public class ReplicaLifeTests
         cluster.Run(() => old.ChangeMembershipAsync(new MembershipChange { Add = [new Member(new ReplicaId(4), N4)] }));
         cluster.RunUntil(() => cluster.Nodes[N4].Find(First) is not null, Seconds(5), "r4 is on node-4");
         cluster.RunUntil(() => cluster.LeaderOf(First) is { } leader && leader != N1, Seconds(20), "another leads");
-        // What node-4 would ask does not arrive yet.
+        // For now, node-4's questions about its membership are lost.
         cluster.Network.Filter = (from, to, frame) =>
             ((from != N4 && to != N4) || FormationMessage.IsFormationFrame(frame.Span)) && passes(frame);
         cluster.RunUntil(() => !cluster.ReplicaOn(N1).Descriptor.IsUnknown
@@ -353,7 +353,7 @@ public class ReplicaLifeTests
     public void A_replica_that_holds_nothing_makes_way_for_the_next_one_of_its_group()
     {
         StoreCluster cluster = StartWithUndoneAddition(frame => !LeadershipTests.Carries<SnapshotChunk>(frame));
-        // It has forgotten who wrote to it.
+        // After a restart, the empty replica no longer knows which leader wrote to it.
         cluster.CrashNode(N4);
         cluster.StartNode(N4);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(N4, out StoreNode? node) && node.Find(First) is not null,
@@ -448,7 +448,7 @@ public class ReplicaLifeTests
         Assert.Empty(cluster.StartFailure);
         WaitUntilEqual(cluster);
         Assert.Equal("v", cluster.Get(cluster.CreateClient(), "k"));
-        // A node that leaves is heard no more.
+        // Messages from a node that has left the cluster are refused.
         cluster.MoveReplica(First, N4, N1);
         WaitUntilGone(cluster, N4, 4);
         StoreNode first = cluster.Nodes[N1];

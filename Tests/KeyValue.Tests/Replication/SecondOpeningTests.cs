@@ -6,8 +6,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>A node whose storage is a slot in a database is taken for dead and opened elsewhere, while it goes on: the
-/// whole store, with the storage for PostgreSQL on simulated databases.</summary>
+/// <summary>
+/// A node is believed dead and its database slot is opened elsewhere, but the node keeps running. These tests run the
+/// whole store with the PostgreSQL storage on simulated databases.
+/// </summary>
 public class SecondOpeningTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start(
@@ -88,7 +90,7 @@ public class SecondOpeningTests
 
         _cluster.StopEarlier(_leader);
         _cluster.Resume(_leader);
-        _cluster.RunFor(Seconds(0.1)); // What was under way arrives.
+        _cluster.RunFor(Seconds(0.1)); // The frames in flight arrive.
         (heardByFollower, heardByOther) = (0, 0);
         _cluster.RunFor(Seconds(2));
         Assert.Equal(0, heardByFollower);

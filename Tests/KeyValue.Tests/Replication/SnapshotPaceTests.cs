@@ -5,8 +5,9 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
-/// <summary>Building, sending and installing a snapshot take as long as they take; nothing else waits for
-/// them.</summary>
+/// <summary>
+/// Tests that no other work waits while a snapshot is built, sent or installed, however long that takes.
+/// </summary>
 [Trait("Raft", "§7")]
 public class SnapshotPaceTests
 {
@@ -16,7 +17,7 @@ public class SnapshotPaceTests
     private int _held;
 
     [Fact]
-    public void A_leader_that_cannot_finish_building_a_snapshot_keeps_its_office_and_serves()
+    public void A_leader_that_cannot_finish_building_a_snapshot_stays_leader_and_serves()
     {
         StoreCluster cluster = Start();
         KvClient client = cluster.CreateClient();
@@ -32,7 +33,7 @@ public class SnapshotPaceTests
     }
 
     [Fact]
-    public void A_leader_that_cannot_read_the_snapshot_it_sends_keeps_its_office_and_serves()
+    public void A_leader_that_cannot_read_the_snapshot_it_sends_stays_leader_and_serves()
     {
         StoreCluster cluster = Start();
         KvClient client = cluster.CreateClient();
@@ -133,7 +134,9 @@ public class SnapshotPaceTests
     private static bool IsOfSnapshot(DiskOperation operation) =>
         operation.Path.StartsWith("snapshots/", StringComparison.Ordinal);
 
-    /// <summary>For a minute the leader stays, nobody else campaigns, and calls are served.</summary>
+    /// <summary>
+    /// Requires that for a minute the leader stays, no other replica campaigns, and calls are served.
+    /// </summary>
     private static void RequireUndisturbed(StoreCluster cluster, KvClient client)
     {
         NodeName leader = cluster.Leader();

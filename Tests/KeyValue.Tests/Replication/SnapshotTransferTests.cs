@@ -16,7 +16,7 @@ public class SnapshotTransferTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_follower_cut_off_long_gets_a_snapshot_over_a_network_that_loses_doubles_and_reorders(ulong seed)
+    public void A_lagging_follower_gets_a_snapshot_although_frames_are_lost_duplicated_and_reordered(ulong seed)
     {
         var (cluster, client, behind) = CutOff(seed);
         cluster.Network.Faults = new NetworkFaults
@@ -120,7 +120,7 @@ public class SnapshotTransferTests
         var (cluster, client, behind) = CutOff(1);
         bool crashed = false;
         int parts = 0;
-        // The acknowledgement of the last part leaves; what it stands for is not durable yet.
+        // The receiver acknowledges the last chunk before the snapshot is durable.
         cluster.Network.Filter = (from, _, frame) =>
         {
             if (from == behind && Find<SnapshotChunkReply>(frame) is { } reply && reply.NextOffsetBytes >= _totalBytes
@@ -186,12 +186,12 @@ public class SnapshotTransferTests
     }
 
     [Fact]
-    public void A_leader_that_compacts_on_while_it_sends_sends_another()
+    public void A_leader_that_compacts_further_during_a_transfer_sends_another_snapshot()
     {
         var (cluster, client, behind) = CutOff(4);
         CountParts(cluster, behind);
         cluster.Network.Heal();
-        // While parts travel, the log grows by many times what a leader keeps.
+        // While the chunks are sent, the log grows far beyond the length that a leader keeps.
         cluster.RunUntil(() => PartsSent >= 3, Seconds(30), "some parts were sent");
         cluster.Network.Filter = (_, to, frame) => to != behind || !LeadershipTests.Carries<SnapshotChunk>(frame);
         for (int i = 0; i < 300; i++) cluster.Put(client, $"more{i % 20}", new string((char)('a' + i % 20), 500));
@@ -217,7 +217,7 @@ public class SnapshotTransferTests
         };
         cluster.Network.Heal();
         cluster.RunUntil(() => _totalBytes > 0 && next == _totalBytes, Seconds(30), "the last part is there");
-        // Whatever order the parts of the turn come in.
+        // Deliver the other chunk before each task, so that the order of the tasks does not matter.
         for (int i = 0; i < 20; i++)
         {
             receiver.Deliver(leader,
@@ -229,13 +229,13 @@ public class SnapshotTransferTests
     }
 
     [Fact]
-    public void A_damaged_part_is_found_out_and_the_snapshot_sent_again()
+    public void A_damaged_chunk_is_detected_and_the_snapshot_is_sent_again()
     {
         var (cluster, client, behind) = CutOff(6);
         Replica receiver = cluster.ReplicaOn(behind);
         LogIndex applied = receiver.Status.Applied;
         int damaged = 0;
-        // The frame's own checksum would catch it on the way: this is damage at the sender.
+        // This simulates damage at the sender. The frame's checksum would catch damage on the network.
         cluster.Network.Filter = (_, to, frame) =>
         {
             if (to != behind || damaged > 0 || Find<SnapshotChunk>(frame) is not { OffsetBytes: > 0 } chunk)
@@ -279,7 +279,7 @@ public class SnapshotTransferTests
         var (cluster, client, behind) = CutOff(8);
         CountParts(cluster, behind);
         NodeName leader = cluster.Leader();
-        // Reading takes its time, so that it is under way when the replica is opened again.
+        // Reads are slow, so that one is under way when the replica is opened again.
         cluster.Disks[leader].Latency = operation => operation.Kind == DiskOperationKind.Read
             && operation.Path.StartsWith("snapshots", StringComparison.Ordinal)
             ? new ValueTask(Task.Delay(TimeSpan.FromMilliseconds(20), cluster.Time)) : ValueTask.CompletedTask;
@@ -291,7 +291,7 @@ public class SnapshotTransferTests
         CatchUp(cluster, behind);
         RequireEqual(cluster, client);
         cluster.RunFor(Seconds(2));
-        // A file that somebody holds open stays when a newer snapshot replaces it.
+        // If the old snapshot's file were still open, it would remain beside the newer one.
         Assert.Single(cluster.Disks[leader].Files, file => file.StartsWith("snapshots", StringComparison.Ordinal));
     }
 

@@ -84,7 +84,7 @@ public class RangeMapTests
     }
 
     [Fact]
-    public void What_is_left_of_an_older_descriptor_stays_as_a_guess()
+    public void The_rest_of_an_older_descriptor_is_kept_as_a_guess()
     {
         GroupDescriptor whole = FormationPlan.Create(Nodes[..3], [], new StoreLimits()).Groups[0];
         GroupDescriptor left = whole with { End = [7], RangeVersion = whole.RangeVersion + 1 };

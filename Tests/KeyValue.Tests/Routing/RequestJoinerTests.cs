@@ -3,7 +3,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>Many callers' batches combined into one, on a scheduler that runs only when told to.</summary>
+/// <summary>Tests how the batches of many callers are combined, on a scheduler that the test drives.</summary>
 public sealed class RequestJoinerTests
 {
     private static readonly GroupId Group = new(1);
@@ -12,7 +12,7 @@ public sealed class RequestJoinerTests
     private readonly FakeConnection _target = new();
 
     [Fact]
-    public void One_batch_is_on_its_way_and_what_comes_meanwhile_is_combined()
+    public void Batches_that_arrive_while_one_is_in_flight_are_combined()
     {
         RequestJoiner combiner = NewCombiner();
         Task<GroupReply> first = Start(combiner, Reads("a"));
@@ -33,7 +33,7 @@ public sealed class RequestJoinerTests
     }
 
     [Fact]
-    public void Kinds_and_groups_do_not_wait_for_each_other()
+    public void Requests_of_different_kinds_or_groups_do_not_wait_for_each_other()
     {
         RequestJoiner combiner = NewCombiner();
         _ = Start(combiner, Reads("a"));
@@ -58,7 +58,7 @@ public sealed class RequestJoinerTests
     }
 
     [Fact]
-    public void What_waits_is_bounded_and_the_rest_is_refused_at_once()
+    public void Requests_beyond_the_waiting_limit_are_refused_at_once()
     {
         RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxWaitingBatches = 2 });
         _ = Start(combiner, Reads("a"));
@@ -91,7 +91,7 @@ public sealed class RequestJoinerTests
     }
 
     [Fact]
-    public void A_group_that_is_busy_with_all_is_asked_for_each()
+    public void If_a_combined_batch_is_answered_Busy_its_parts_are_sent_separately()
     {
         RequestJoiner combiner = NewCombiner();
         _ = Start(combiner, Reads("a"));
@@ -111,7 +111,7 @@ public sealed class RequestJoinerTests
     [InlineData(GroupReplyStatus.Unknown)]
     [InlineData(GroupReplyStatus.Unavailable)]
     [InlineData(GroupReplyStatus.Busy, "the disk hangs")]
-    public void A_refusal_goes_to_all_that_were_combined(GroupReplyStatus status, string? reason = null)
+    public void A_refusal_reaches_every_caller_of_a_combined_batch(GroupReplyStatus status, string? reason = null)
     {
         RequestJoiner combiner = NewCombiner();
         _ = Start(combiner, Write("a"), RequestKind.Write);
@@ -186,7 +186,7 @@ public sealed class RequestJoinerTests
     {
         private readonly Queue<(GroupRequest Request, TaskCompletionSource<GroupReply> Reply)> _calls = new();
 
-        /// <summary>Commands or reads of each call so far.</summary>
+        /// <summary>The number of commands or reads in each call so far.</summary>
         public List<int> Counts { get; } = [];
 
         public ValueTask<StoreRoutes?> GetRoutesAsync() => ValueTask.FromResult<StoreRoutes?>(new StoreRoutes(

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue.Tests.State;
 public sealed class AllocationTests
 {
     [Fact]
-    public void Applying_a_write_allocates_only_the_values_that_a_snapshot_keeps_it_from_overwriting()
+    public void Applying_a_write_allocates_a_value_only_if_a_snapshot_holds_the_old_one()
     {
         const int Commands = 64;
         const int ValueArrayBytes = 24 + 256;

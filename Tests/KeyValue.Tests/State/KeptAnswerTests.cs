@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>The bytes that kept answers may take.</summary>
+/// <summary>Tests the limit on the bytes of kept answers.</summary>
 public sealed class KeptAnswerTests
 {
     private static readonly byte[] Mismatch = Operation.CompareAndSet(ColumnFamily.Default, "k"u8, null, null);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>A group takes over all that its neighbour has.</summary>
+/// <summary>Tests how a group takes over the whole content of its neighbour.</summary>
 public sealed class MergeTests
 {
     private static readonly MergeId First = new(1);
@@ -143,7 +143,7 @@ public sealed class MergeTests
         Assert.True(target.State.Merges.Incoming!.IsComplete);
         Refused(target, Operation.TakeOver(new MergeId(2)), "nothing of m2");
         Assert.Equal(AnswerStatus.Ok, target.Unsessioned(Operation.TakeOver(First)).Status);
-        // Doubled or late entries.
+        // Duplicated or late entries.
         Assert.Equal(AnswerStatus.Ok, target.Unsessioned(Operation.TakeOver(First)).Status);
         Refused(target, Operation.Absorb(content.ChunkAt(0)!), "m1 has ended");
         Assert.Equal("1", target.Get("z").Value);
@@ -208,7 +208,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void A_retry_at_the_target_of_what_the_source_applied_gets_the_sources_answer()
+    public void A_write_that_the_source_applied_gets_the_same_answer_when_retried_at_the_target()
     {
         (TestGroup source, TestGroup target) = Pair();
         SessionId session = source.Open();
@@ -249,16 +249,16 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void Wrong_range_is_recorded_and_stays_so_when_the_key_comes_by_a_merge()
+    public void A_retry_still_gets_WrongRange_after_a_merge_has_brought_the_key()
     {
         (TestGroup source, TestGroup target) = Pair();
         SessionId session = target.Open();
         byte[] append = Operation.Append(0, "z"u8, "x"u8);
         Assert.Equal(AnswerStatus.WrongRange, target.Write(session, 1, 1, append).Status);
-        // Its client goes where the key is and writes there under another number.
+        // The client turns to the key's group, and writes there under another number.
         Assert.Equal(AnswerStatus.Ok, source.Write(source.Open(), 1, 1, append).Status);
         Merge(source, target, First);
-        // A copy of the first attempt that was on its way all the time.
+        // A delayed copy of the first attempt arrives.
         Assert.Equal(AnswerStatus.WrongRange, target.Write(session, 1, 1, append).Status);
         Assert.Equal("1x", target.Get("z").Value);
         var restored = new TestGroup(SnapshotTests.Copy(target.State.Snapshot()));
@@ -277,7 +277,7 @@ public sealed class MergeTests
         source.Unsessioned(Operation.AdvanceTime(100_400));
         Merge(source, target, First);
         Assert.Equal(5000, target.State.GroupTimeMilliseconds);
-        // Expired in the source, and before that in the target.
+        // These sessions expired in the source, and before that in the target.
         foreach (SessionId gone in new[] { young, old })
             Assert.Equal(AnswerStatus.SessionExpired, target.Write(gone, 1, 1, AppendX).Status);
         target.Unsessioned(Operation.AdvanceTime(5600));
@@ -327,14 +327,14 @@ public sealed class MergeTests
         forgetting.Unsessioned(Operation.AdvanceTime(500_000));
         (TestGroup source, TestGroup target) = takesUpper ? (upper, lower) : (lower, upper);
         Merge(source, target, First);
-        // A copy of what was applied before it was forgotten.
+        // A copy of a write that was applied before its session was forgotten.
         TestGroup restored = new(SnapshotTests.Copy(target.State.Snapshot()));
         foreach (TestGroup group in new[] { target, restored })
         {
             Assert.Equal(AnswerStatus.SessionExpired, group.Write(session, 5, 5, append).Status);
             Assert.Equal("x", group.Get(key).Value);
         }
-        // And a session that only one of them ever had lives on, also through the next merge.
+        // A session that only one of the groups ever had survives, even through the next merge.
         Assert.Equal(AnswerStatus.Ok, target.Write(target.Open(), 1, 1, append).Status);
     }
 
@@ -389,7 +389,7 @@ public sealed class MergeTests
         Assert.Equal(First, target.State.Merges.Last);
     }
 
-    /// <summary>A group that was split at m, with a session and a key on either side; the upper part first.</summary>
+    /// <summary>Splits a group at m, with a session and a key on each side. Returns the upper part first.</summary>
     internal static (TestGroup Upper, TestGroup Lower) Pair(StoreLimits? limits = null) => Pair(new TestGroup(limits));
 
     /// <inheritdoc cref="Pair(StoreLimits?)"/>
@@ -408,7 +408,9 @@ public sealed class MergeTests
         return new TestGroup(GroupState.From(group.Child!, default));
     }
 
-    /// <summary>Freezes the source and returns all that the target is to apply, taking over last.</summary>
+    /// <summary>
+    /// Freezes the source and returns the operations that the target must apply. The takeover is last.
+    /// </summary>
     internal static List<byte[]> Steps(TestGroup source, TestGroup target, MergeId merge, int chunkBytes)
     {
         Assert.Equal(AnswerStatus.Ok, source.Unsessioned(Operation.Freeze(merge, target.State.Descriptor.Group,

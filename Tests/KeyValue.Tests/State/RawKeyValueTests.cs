@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>What TinyKV's first project asks of a store: raw reads and writes in column families.</summary>
+/// <summary>The cases of TinyKV's first project: raw reads and writes in column families.</summary>
 public sealed class RawKeyValueTests
 {
     private readonly TestGroup _group = new();

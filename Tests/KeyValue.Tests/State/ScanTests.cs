@@ -80,7 +80,7 @@ public sealed class ScanTests
         client.Put("b", new string('2', 46));
         client.Put("c", new string('3', 200));
         client.Put("d", "");
-        // A row takes its key and value and a length byte for each: 49 and 49 fit into 100.
+        // A row's size is its key, its value and a length byte for each. Two rows of 49 bytes fit into 100.
         Assert.Equal("a b", group.Scan("", "").Keys);
         Assert.Equal("a", group.Scan("", "", maxBytes: 97).Keys);
         Assert.Equal("a b", group.Scan("", "", maxBytes: 98).Keys);

@@ -208,7 +208,7 @@ public sealed class SnapshotTests
         for (int step = 0; step < 5000; step++)
         {
             byte[] corrupt = (byte[])content.Clone();
-            // The head and the sessions come first: they get half of the damage.
+            // Half of the damage goes to the start of the content, which holds the head and the sessions.
             corrupt[random.Next(2) == 0
                 ? random.Next(200)
                 : random.Next(corrupt.Length)] ^= (byte)(1 << random.Next(8));
@@ -237,7 +237,7 @@ public sealed class SnapshotTests
             StringComparison.Ordinal);
     }
 
-    /// <summary>A state from the encoded content of a snapshot.</summary>
+    /// <summary>Encodes a snapshot and decodes it into a new state.</summary>
     internal static GroupState Copy(GroupStateSnapshot snapshot) => Decode(Encode(snapshot, 1 << 16), 1 << 16);
 
     private static byte[] Encode(GroupStateSnapshot snapshot, int pieceBytes)
@@ -253,7 +253,7 @@ public sealed class SnapshotTests
 
     private static GroupState Decode(byte[] content, int pieceBytes)
     {
-        // Bytes 12 and on hold the descriptor; the limits in the head are those the decoder is given.
+        // The descriptor begins at byte 12. The decoder must be given the limits that the head contains.
         var decoder =
             new GroupStateDecoder(content.AsSpan().IndexOf(Limits.Encode()) >= 0 ? Limits : new StoreLimits());
         for (int at = 0; at < content.Length; at += pieceBytes)
@@ -269,7 +269,7 @@ public sealed class SnapshotTests
         return group;
     }
 
-    /// <summary>Applies random entries, the same to both groups, which must answer the same.</summary>
+    /// <summary>Applies the same random entries to both groups, and requires equal answers.</summary>
     private static void Churn(TestGroup group, Random random, int entries, TestGroup? second = null)
     {
         var batch = new CommandBatchWriter();

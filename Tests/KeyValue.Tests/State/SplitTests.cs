@@ -121,7 +121,7 @@ public sealed class SplitTests
     }
 
     [Fact]
-    public void What_one_side_acknowledges_the_other_still_keeps()
+    public void An_answer_acknowledged_on_one_side_of_a_split_is_still_kept_on_the_other()
     {
         var parent = new TestGroup();
         SessionId session = parent.Open();

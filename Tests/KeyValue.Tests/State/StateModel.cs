@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>What a group should hold, kept as plainly as can be.</summary>
+/// <summary>The simplest model of a group's content.</summary>
 internal sealed class StateModel
 {
     private readonly SortedDictionary<byte[], byte[]>[] _families =
@@ -32,7 +32,7 @@ internal sealed class StateModel
         return upper;
     }
 
-    /// <summary>Takes over all of another one.</summary>
+    /// <summary>Takes over all rows of another model.</summary>
     public void Join(StateModel other)
     {
         _sequence = Math.Max(_sequence, other._sequence);
@@ -60,7 +60,7 @@ internal sealed class StateModel
         }
     }
 
-    /// <summary>Requires that a group holds this and nothing else.</summary>
+    /// <summary>Requires that a group holds exactly this model's rows.</summary>
     public void Require(TestGroup group)
     {
         GroupDescriptor range = group.State.Descriptor;

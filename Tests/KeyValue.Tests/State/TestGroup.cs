@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>A group's state, driven by entries, and what it answered.</summary>
+/// <summary>Applies entries to a group's state and returns the answers.</summary>
 internal sealed class TestGroup(GroupState state)
 {
     private readonly AnswerBatchWriter _answers = new();
@@ -17,7 +17,7 @@ internal sealed class TestGroup(GroupState state)
 
     public GroupState State { get; } = state;
 
-    /// <summary>What the last entry split off; null if it did not.</summary>
+    /// <summary>The group that the last entry split off; null if that entry made no split.</summary>
     public GroupStateSnapshot? Child { get; private set; }
 
     /// <summary>A session that the group of <see cref="DescriptorOf"/> opened.</summary>
@@ -53,7 +53,7 @@ internal sealed class TestGroup(GroupState state)
         return Assert.Single(Answer.All(Apply(_commands.ToArray())));
     }
 
-    /// <summary>Lets the group count versions.</summary>
+    /// <summary>Raises the group's level, so that it counts versions.</summary>
     public TestGroup Raised()
     {
         Apply(FeatureLevel.Highest.Encode(), EntryKind.Level);

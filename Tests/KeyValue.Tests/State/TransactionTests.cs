@@ -17,7 +17,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void All_is_written_if_all_conditions_hold_and_else_nothing()
+    public void A_transaction_writes_everything_if_all_conditions_hold_and_otherwise_nothing()
     {
         Answer done = Transact(t => t.RequireVersion("a", 2).RequireValue("b", "2").RequireAbsent("c")
             .Put("a", "5").Put("c", "6").Delete("b"));
@@ -88,7 +88,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void Every_replica_of_the_source_makes_the_content_that_was_measured()
+    public void The_merge_content_has_the_size_that_the_source_measured()
     {
         Transact(t => t.RequireAbsent("z").Put("z", "1", TimeSpan.FromSeconds(5)).Put("y", "1"));
         _group.Unsessioned(Operation.Freeze(new MergeId(1), new GroupId(9), _group.State.Descriptor.RangeVersion));
@@ -124,7 +124,7 @@ public sealed class TransactionTests
         _group.Unsessioned(Operation.Expire(1501, 10));
         Assert.Equal((version + 1, null), (_group.State.LastVersion, _group.Get("c").Value));
         Assert.Equal("1", _group.Get("d").Value);
-        // Written again without a deadline, it stays.
+        // A row that is written again without a deadline does not expire.
         _client.Write(Operation.Append(0, "d"u8, "2"u8));
         _group.Unsessioned(Operation.Expire(1_000_000, 10));
         Assert.Equal("12", _group.Get("d").Value);
@@ -141,7 +141,7 @@ public sealed class TransactionTests
         });
         var restored = new TestGroup(SnapshotTests.Copy(_group.State.Snapshot()));
         foreach (TestGroup group in new[] { _group, restored }) group.Unsessioned(Operation.Expire(900, 150));
-        // 200 are due; those with the lower keys go first.
+        // 200 rows are due. Those with the lowest keys are removed first.
         Assert.Equal((100, 0, 50), (_group.Scan("x", "x100").Rows.Count, _group.Scan("x100", "x250").Rows.Count,
             _group.Scan("x250", "y").Rows.Count));
         Assert.Equal(Digest(_group), Digest(restored));

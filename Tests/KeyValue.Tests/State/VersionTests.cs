@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>The versions of rows, and the level from which on a group counts them.</summary>
+/// <summary>Tests the versions of rows, and the level at which a group starts to count them.</summary>
 public sealed class VersionTests
 {
     [Theory]
@@ -13,7 +13,7 @@ public sealed class VersionTests
     public void The_version_of_a_key_only_grows_whatever_happens_to_it_and_its_group(int seed)
     {
         var random = new Random(seed);
-        // The highest version that each key was ever seen with, of two groups that lie side by side.
+        // The highest version that each key has had in either of two neighbouring groups.
         var highest = new Dictionary<string, long>();
         TestGroup lower = new TestGroup().Raised();
         lower.Open(60_000);
@@ -31,7 +31,7 @@ public sealed class VersionTests
                 Assert.True(row.Version.Version > highest.GetValueOrDefault(key), $"{key} has {row.Version.Version} again");
                 highest[key] = row.Version.Version;
             }
-            // The busier group is not always the one that goes on.
+            // The busier group is not always the target of the merge.
             for (int i = random.Next(100); i > 0; i--) Write(random.Next(2) == 0 ? lower : upper, null, random);
             if (random.Next(2) == 0) (lower, upper) = (upper, lower);
             MergeTests.Merge(upper, lower, new MergeId(round));
@@ -41,7 +41,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void All_rows_that_a_command_changes_get_one_version_and_the_next_command_the_next()
+    public void All_rows_of_one_command_share_a_version_and_the_next_command_gets_the_next_version()
     {
         TestGroup group = new TestGroup().Raised();
         var client = new TestClient(group);
@@ -105,7 +105,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_group_of_either_level_takes_over_one_of_the_other()
+    public void Groups_of_different_levels_can_be_merged_in_either_direction()
     {
         foreach (bool raisesSource in new[] { true, false })
         {
@@ -134,7 +134,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_replica_stops_at_what_its_program_does_not_know_and_says_which_one_does()
+    public void A_replica_stops_at_an_unsupported_entry_and_names_the_version_that_it_needs()
     {
         TestGroup group = new TestGroup().Raised();
         var newer = new FeatureLevel(7, "3.1.0");

@@ -157,7 +157,7 @@ public sealed class WriteTests
     }
 
     [Fact]
-    public void What_is_stored_does_not_share_memory_with_the_entry()
+    public void Stored_rows_share_no_memory_with_the_entry()
     {
         var writer = new CommandBatchWriter();
         writer.Add(TestGroup.SessionOf(1), 1, 1, Operation.Put(ColumnFamily.Default, "c"u8, "value"u8));

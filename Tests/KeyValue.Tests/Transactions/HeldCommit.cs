@@ -14,7 +14,7 @@ internal sealed class HeldCommit
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Running<TransactionResult>? _commit;
 
-    /// <param name="resolves">False: the nodes have no controller and resolve nothing, so locks stay.</param>
+    /// <param name="resolves">If false, the nodes have no controller and resolve nothing, so locks stay.</param>
     public HeldCommit(FaultPoints faults = default, bool resolves = true)
     {
         Cluster = StoreCluster.Start(new StoreClusterOptions
@@ -34,7 +34,10 @@ internal sealed class HeldCommit
 
     public GroupState StateOf(GroupId group) => Cluster.ReplicaOn(Cluster.Leader(group), group).State;
 
-    /// <summary>Begins a commit and runs until a step is about to leave. By default it sets all three keys to 1.</summary>
+    /// <summary>
+    /// Begins a commit and runs until the given step is about to be sent. By default the commit sets all three keys to
+    /// 1.
+    /// </summary>
     public HeldCommit StopBefore(OperationKind step, Func<StoreTransaction, StoreTransaction>? fill = null)
     {
         bool isHeld = false;

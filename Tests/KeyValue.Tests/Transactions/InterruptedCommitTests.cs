@@ -7,7 +7,7 @@ using static Orleans.Raft.KeyValue.Tests.Transactions.HeldCommit;
 
 namespace Orleans.Raft.KeyValue.Tests.Transactions;
 
-/// <summary>Things that happen between two steps of a commit. The internal methods also find deliberate bugs.</summary>
+/// <summary>Tests events between two steps of a commit. The internal methods also find deliberate bugs.</summary>
 public sealed class InterruptedCommitTests
 {
     [Fact]
@@ -110,7 +110,7 @@ public sealed class InterruptedCommitTests
         var observer = new Observer(held.Cluster, held.Other, KeyRange.Between("n", ""));
         held.StopBefore(OperationKind.Finish);
         held.Cluster.Put(held.Other, "y", "later");
-        // The nodes finish it first, and then the client does.
+        // The nodes finish the transaction first, and then the client does.
         held.Cluster.RunFor(Seconds(3));
         TransactionResult result = held.Release();
         Assert.True(observer.Told is ["y=later", "z=1"], $"the watcher was told {string.Join(' ', observer.Told)}");

@@ -3,7 +3,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Transactions;
 
-/// <summary>Transactions over four groups. No node resolves anything here, so a circle of waiting would stay.</summary>
+/// <summary>Tests transactions over four groups. No node resolves locks here, so a deadlock would never end.</summary>
 public sealed class SeveralGroupsTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 4 });

@@ -44,7 +44,7 @@ public class PeerLinkTests
     }
 
     [Fact]
-    public void A_peer_that_takes_nothing_blocks_nobody_and_what_exceeds_the_bound_is_dropped_and_counted()
+    public void A_stalled_peer_blocks_no_sender_and_excess_messages_are_dropped_and_counted()
     {
         const int Bound = 1000;
         PeerLink link = Link(Bound);
@@ -55,7 +55,7 @@ public class PeerLinkTests
         _network.Complete(_scheduler);
         Assert.Equal(2, _network.Frames.Count);
         Assert.InRange(_network.InFlight.Length, Bound, Bound + 100);
-        // What was kept is the oldest, in order and without a gap; what follows is taken again.
+        // The link kept the oldest messages, in order and without a gap. It now accepts new ones again.
         int kept = _network.Frames[1].Split(',').Length;
         Assert.Equal(string.Join(',', Enumerable.Range(2, kept)), _network.Frames[1]);
         Assert.Equal(200 - 1 - kept, dropped);
@@ -80,8 +80,9 @@ public class PeerLinkTests
         Assert.Equal(3, _network.Frames.Count);
     }
 
-    /// <summary>A peer takes no further snapshot part before it has the last; its heartbeats come all the
-    /// same.</summary>
+    /// <summary>
+    /// A peer accepts the next snapshot chunk only after the previous one. It still gets heartbeats meanwhile.
+    /// </summary>
     [Fact]
     public void Snapshot_parts_travel_beside_the_messages_and_hold_up_none()
     {
@@ -149,7 +150,7 @@ public class PeerLinkTests
         }
     }
 
-    /// <summary>Takes a frame and keeps it until told to let it go.</summary>
+    /// <summary>Keeps a frame in flight until the test releases it.</summary>
     private sealed class HeldNetwork : INetwork
     {
         private TaskCompletionSource? _sending;

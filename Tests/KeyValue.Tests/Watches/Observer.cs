@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Watches;
 
-/// <summary>Watches a range and notes what it is told, until it is stopped.</summary>
+/// <summary>Watches a range and records its changes until it is stopped.</summary>
 internal sealed class Observer
 {
     private readonly CancellationTokenSource _stop = new();
@@ -26,7 +26,7 @@ internal sealed class Observer
 
     public List<Change> Changes { get; } = [];
 
-    /// <summary>What was told of the rows: "key=value", or "key" alone for one that is gone.</summary>
+    /// <summary>The reported changes: "key=value", or only "key" if the row was removed.</summary>
     public string[] Told => [.. Changes.Where(change => change.Kind != ChangeKind.Start).Select(Describe)];
 
     public void Stop(StoreCluster cluster)

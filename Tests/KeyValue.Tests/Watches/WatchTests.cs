@@ -13,7 +13,7 @@ public sealed class WatchTests
     private static readonly string[] Keys = ["a", "f", "m", "s", "z"];
 
     [Fact]
-    public void A_watcher_is_told_what_happens_in_its_range_from_when_it_began()
+    public void A_watcher_gets_the_changes_in_its_range_since_it_started()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -38,7 +38,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_change_is_told_within_a_few_milliseconds()
+    public void A_change_is_reported_within_a_few_milliseconds()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -105,7 +105,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_group_that_was_split_off_knows_the_changes_before() => GoOnAfterASplit(default);
+    public void A_split_off_group_keeps_the_changes_from_before_the_split() => GoOnAfterASplit(default);
 
     /// <inheritdoc cref="FollowSplitsAndMerges"/>
     internal static void GoOnAfterASplit(FaultPoints faults)
@@ -176,7 +176,7 @@ public sealed class WatchTests
             cluster.RunFor(Seconds(0.5));
             rest.Stop(cluster);
             Assert.DoesNotContain(rest.Changes, change => change.Kind == ChangeKind.Start);
-            // Groups go on side by side, so the order holds for each key.
+            // Groups report their changes independently, so the order is fixed only within each key.
             Assert.Equal(whole.Told[i..].Order(), rest.Told.Order());
         }
         string message = Assert.Throws<KeyValueArgumentException>(() =>
@@ -306,7 +306,9 @@ public sealed class WatchTests
             return writers;
         }
 
-        /// <summary>Ends the writing, and requires that an observer was told all of some keys: each once, in order.</summary>
+        /// <summary>
+        /// Stops the writers. Requires that an observer saw every write to the given keys, once and in order.
+        /// </summary>
         public void RequireTold(Observer observer, string[] keys)
         {
             _stop = true;

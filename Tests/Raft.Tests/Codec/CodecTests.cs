@@ -115,7 +115,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void Random_bytes_and_resealed_mutations_never_throw_nor_reserve_much()
+    public void Random_bytes_and_mutations_with_valid_checksums_never_throw_or_allocate_much()
     {
         long worst = 0;
         for (ulong seed = 0; seed < 20_000; seed++)
@@ -238,7 +238,7 @@ public sealed class CodecTests
         var address = new MessageAddress(new GroupId(1), R(1), R(2));
         Write(8 << 20);
         Assert.InRange(writer.CapacityBytes, 8 << 20, 17 << 20);
-        // Large frames come again before it has had enough small ones: nothing changes.
+        // The buffer stays if a large frame comes before enough small ones have been written.
         byte[] kept = Buffer();
         for (int i = 0; i < 5 * FrameWriter.FramesUntilShrunk; i++)
             Write(i % FrameWriter.FramesUntilShrunk == 0 ? 5 << 20 : 10);
@@ -278,7 +278,7 @@ public sealed class CodecTests
         return writer.Written.ToArray();
     }
 
-    // Whatever is read as good must be what was written.
+    // Every message that is read without an error must equal the one that was written.
     private static List<FrameStatus> ReadAll(ReadOnlySpan<byte> frame, List<RaftMessage> written, out int good)
     {
         good = 0;

@@ -264,7 +264,7 @@ public sealed class ElectionTests
         one.Step(2, new RequestVoteReply(T(1), true));
         one.Step(3, new RequestVoteReply(T(1), false));
         Assert.Equal(Role.Candidate, one.Node.Role);
-        // Two of four can no longer become a majority.
+        // The remaining two of four voters cannot form a majority.
         one.Step(4, new RequestVoteReply(T(1), false));
         Assert.Equal(Role.Follower, one.Node.Role);
 
@@ -307,7 +307,7 @@ public sealed class ElectionTests
 
     private static Lone In(Role role)
     {
-        // All in term 1.
+        // The replica ends up in term 1 in every role.
         var lone = new Lone(disk: TestDisk.With(role is Role.Candidate or Role.Leader ? 0ul : 1, ReplicaId.None, 0));
         lone.Wait(ElectionTimeout);
         return role switch

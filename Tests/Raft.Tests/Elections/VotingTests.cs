@@ -42,7 +42,8 @@ public sealed class VotingTests
     [InlineData(1, 2, true)]
     [InlineData(2, 1, true)]
     [InlineData(0, 0, false)]
-    public void Voter_with_one_entry_of_term_1_votes_for_logs_as_good(ulong term, ulong index, bool granted) =>
+    public void Voter_with_one_entry_of_term_1_votes_for_logs_at_least_as_up_to_date(
+        ulong term, ulong index, bool granted) =>
         VoterDecides([1], term, index, granted);
 
     [Theory]
@@ -73,7 +74,7 @@ public sealed class VotingTests
 
     /// <summary>The core compares times, so a burst of ticks after a pause counts as one.</summary>
     [Fact]
-    public void Ticks_in_a_burst_shorten_no_promise()
+    public void A_burst_of_ticks_does_not_shorten_the_promise_not_to_vote()
     {
         var lone = new Lone();
         lone.Step(2, new Heartbeat(T(1), I(0), 1));

@@ -102,7 +102,8 @@ internal sealed class Checker
         Configuration by = node.Configuration;
         for (LogIndex index = node.CommitIndex; index >= first; index = index.Previous())
         {
-            // A configuration decides the entries committed with it, since the next one can follow only after that.
+            // Entries that commit together with a configuration entry are checked against that configuration, because
+            // the next one can be appended only after this commit.
             if (node.Log[index].Kind == EntryKind.Configuration) by = Replica.Decoded(node.Log[index]);
             RecordCommitted(replica.Id, node.Log[index], by);
         }
@@ -131,7 +132,7 @@ internal sealed class Checker
         Check.That(term == last.Term, $"{node.Id} leads {node.Term} with an entry of {term} instead of {last}");
     }
 
-    // With a lease nobody else may lead a later term, and nothing may be committed that the lease holder does not know.
+    // While a replica has a lease, no other may lead a later term, and the holder must know every committed entry.
     private void CheckLease(Replica replica)
     {
         Check.That(_newestLeaderTerm == replica.Node.Term,
@@ -139,7 +140,7 @@ internal sealed class Checker
         Assert.True(replica.Node.CommitIndex.Value >= _lastCommitted.Index.Value);
     }
 
-    // A majority of each list of voters has what is committed on its disk.
+    // A committed entry must be on the disks of a majority of each list of voters.
     private void RecordCommitted(ReplicaId id, LogEntry entry, Configuration? by)
     {
         if (_committed.TryGetValue(entry.Index, out LogEntry known))
@@ -167,7 +168,7 @@ internal sealed class Checker
         Check.That(2 * count > voters.Count, $"{id} committed {entry}, durable on {count} of {voters.Count}");
     }
 
-    // Raft §6: the latest in the log is in force, and what was never committed is undone with its entry.
+    // Raft §6: the latest configuration in the log is in force. An uncommitted one is undone with its entry.
     private void CheckConfiguration(Replica replica)
     {
         RaftNode node = replica.Node;

@@ -34,7 +34,7 @@ internal sealed class Cluster
     /// <summary>Messages under way, oldest first.</summary>
     public List<(ReplicaId From, ReplicaId To, RaftMessage Message)> InFlight { get; } = [];
 
-    /// <summary>Messages for which it is true are lost.</summary>
+    /// <summary>Decides which messages are lost.</summary>
     public Func<ReplicaId, ReplicaId, RaftMessage, bool> Lose { get; set; } = (_, _, _) => false;
 
     public int Delivered { get; private set; }
@@ -58,7 +58,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>A new replica with an empty disk, of which nobody knows yet; its id is the next.</summary>
+    /// <summary>Starts a replica with the next id and an empty disk. The others do not know of it yet.</summary>
     public Replica StartNew() => Start(new TestDisk());
 
     public void Cut(ulong a, ulong b)

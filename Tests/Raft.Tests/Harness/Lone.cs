@@ -26,7 +26,7 @@ internal sealed class Lone
 
     public void Wait(TimeSpan time) => Now += time;
 
-    /// <summary>Steps a message; returns what the replica sent in answer.</summary>
+    /// <summary>Delivers a message to the replica, and returns its replies.</summary>
     public List<RaftMessage> Step(ulong from, RaftMessage message)
     {
         Replica.Sent.Clear();

@@ -30,7 +30,7 @@ internal static class Make
 
     public static Member M(ulong id) => new(new ReplicaId(id), new NodeName($"n{id}"));
 
-    /// <summary>What a group of r1, r2, ... begins with.</summary>
+    /// <summary>The first configuration of a group of r1, r2 and so on.</summary>
     public static Configuration Simple(int size) =>
         Configuration.Create(1, Enumerable.Range(1, size).Select(id => M((ulong)id)), []);
 

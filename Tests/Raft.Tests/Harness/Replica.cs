@@ -62,7 +62,7 @@ internal sealed class Replica
 
     public bool IsLeader => IsUp && Node.Role == Role.Leader;
 
-    /// <summary>Takes what the node wants done, until it wants nothing more.</summary>
+    /// <summary>Carries out the work that the node asks for, until none is left.</summary>
     public void Turn(TimeSpan now)
     {
         while (Node.HasReady)
@@ -91,7 +91,7 @@ internal sealed class Replica
         Turn(now);
     }
 
-    /// <summary>Whether it takes part in silence, which it offers with every tick.</summary>
+    /// <summary>Whether the replica may fall silent. If so, it offers silence on every tick.</summary>
     public bool FallsSilent
     {
         get;
@@ -102,7 +102,7 @@ internal sealed class Replica
         }
     }
 
-    /// <summary>Members whose nodes do not answer, as this one's node sees it.</summary>
+    /// <summary>The members that this replica's node considers unreachable.</summary>
     public List<ReplicaId> Absent { get; } = [];
 
     public void PersistAll(TimeSpan now)
@@ -118,7 +118,7 @@ internal sealed class Replica
         Node.PersistCompleted(write.Number, now);
     }
 
-    /// <summary>The oldest write reaches the disk, but its completion is not told.</summary>
+    /// <summary>Puts the oldest write on the disk without telling the node.</summary>
     public void WriteWithoutTelling() => Disk.Write(_writes.Dequeue());
 
     public void Confirm(TimeSpan now)
@@ -144,7 +144,7 @@ internal sealed class Replica
         }
     }
 
-    /// <summary>Snapshots what is applied and durable, and forgets the log before it.</summary>
+    /// <summary>Takes a snapshot of the applied and durable entries, and drops them from the log.</summary>
     public EntryId TakeSnapshot()
     {
         LogIndex index = LogIndex.Min(Node.LastApplied, Node.DurableIndex);

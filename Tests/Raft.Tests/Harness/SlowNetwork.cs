@@ -21,7 +21,7 @@ internal sealed class SlowNetwork(Cluster cluster, ulong seed)
 
     public int Lost { get; private set; }
 
-    /// <summary>Messages that arrived after one sent later on the same way.</summary>
+    /// <summary>How many messages were overtaken by a later one on the same link.</summary>
     public int Overtaken { get; private set; }
 
     public int Disconnections { get; private set; }

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Core.Tests;
 
-/// <summary>What would survive a crash.</summary>
+/// <summary>The state of a replica that would survive a crash.</summary>
 internal sealed class TestDisk
 {
     private readonly List<LogEntry> _entries = [];

@@ -38,7 +38,7 @@ internal static class Changes
         return answer.Entry;
     }
 
-    /// <summary>Begins a change and lets it come to its end.</summary>
+    /// <summary>Begins a change and runs until it is complete.</summary>
     public static void Complete(this Cluster cluster, MembershipChange change)
     {
         cluster.Begin(change);
@@ -49,7 +49,7 @@ internal static class Changes
             node.IsConfigurationCommitted && !node.Configuration.IsJoint, $"{change} left {node.Configuration}");
     }
 
-    /// <summary>A new replica that learns and has caught up.</summary>
+    /// <summary>Adds a learner and lets it catch up.</summary>
     public static Replica AddLearner(this Cluster cluster)
     {
         Replica added = cluster.StartNew();
@@ -65,7 +65,7 @@ internal static class Changes
         return added;
     }
 
-    /// <summary>r1 leads voters r1 to r3; r4 and r5 learn.</summary>
+    /// <summary>A cluster with voters r1 to r3 and learners r4 and r5, led by r1.</summary>
     public static Cluster WithTwoLearners(Func<RaftOptions, RaftOptions>? change = null)
     {
         Cluster cluster = new Cluster(3, change: change).Elect(1);

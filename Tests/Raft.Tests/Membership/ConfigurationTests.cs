@@ -42,7 +42,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void What_was_encoded_is_decoded_and_nothing_else()
+    public void Only_bytes_that_the_encoder_writes_are_decoded()
     {
         var random = new SplitMix64(5);
         for (int i = 0; i < 2_000; i++)
@@ -86,7 +86,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void A_change_of_learners_is_one_step_and_one_of_voters_two()
+    public void Changing_learners_takes_one_step_and_changing_voters_takes_two()
     {
         Assert.True(s_group.TryChange(Changes.Add(5), out Configuration learns, out _));
         Assert.Equal((8ul, "1 2 3 learns 4 5", true),
@@ -142,7 +142,7 @@ public sealed class ConfigurationTests
             ulong[] values = [.. voters.Members.Select(voter => agree.Contains(voter) ? 9ul : 4)];
             Assert.Equal(incoming && outgoing, voters.IsQuorum(agree));
             Assert.Equal(incoming && outgoing ? 9ul : 4, voters.ReachedByQuorum(values));
-            // All others refused: then it is decided either way.
+            // If all other voters refuse, the vote is either won or lost.
             HashSet<ReplicaId> rest = [.. voters.Members.Where(voter => !agree.Contains(voter))];
             Assert.Equal(!voters.IsQuorum(agree), voters.IsRefused(rest));
         }

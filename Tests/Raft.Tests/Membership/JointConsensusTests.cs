@@ -3,7 +3,7 @@ namespace Orleans.Raft.Core.Tests;
 [Trait("Raft", "§6")]
 public sealed class JointConsensusTests
 {
-    // r1 to r3 decide, and r1, r4 and r5 too.
+    // A joint configuration of the voters r1 to r3 and the voters r1, r4 and r5.
     private static readonly Configuration s_joint =
         Configuration.Create(2, [M(1), M(4), M(5)], [], [M(1), M(2), M(3)]);
 

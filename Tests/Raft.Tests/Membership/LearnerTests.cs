@@ -74,7 +74,7 @@ public sealed class LearnerTests
     }
 
     [Fact]
-    public void Learners_count_for_no_commit()
+    public void Learners_do_not_count_towards_a_commit()
     {
         Cluster cluster = Changes.WithTwoLearners();
         cluster.Isolate(2);
@@ -128,13 +128,14 @@ public sealed class LearnerTests
     [Fact]
     public void A_learner_votes_when_a_candidate_knows_it_as_voter()
     {
-        // The candidate has the entry that promotes it, and needs it; the learner has not heard of that yet.
+        // The candidate has the entry that promotes the learner, and needs the learner's vote. The learner has not
+        // received that entry yet.
         var lone = new Lone(configuration: s_learns);
         Assert.Equal([new RequestVoteReply(T(1), true)], lone.Step(2, new RequestVote(T(1), Id(0, 0), false)));
     }
 
     [Fact]
-    public void A_learner_is_no_target_of_a_transfer()
+    public void A_learner_cannot_be_the_target_of_a_transfer()
     {
         Cluster cluster = Changes.WithTwoLearners();
         Assert.False(cluster[1].Node.TransferLeadership(R(4), cluster.Now));

@@ -106,7 +106,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_new_leader_counts_on_nobody_who_has_not_answered_it_yet()
+    public void A_new_leader_relies_only_on_replicas_that_have_answered_it()
     {
         var cluster = new Cluster(3);
         cluster.Lose = (from, _, message) => from == R(3) && (message is AppendEntriesReply or HeartbeatReply);
@@ -154,7 +154,8 @@ public sealed class MembershipChangeTests
     [Trait("Thesis", "§4.2.2")]
     public void A_replica_that_the_latest_configuration_leaves_out_still_campaigns_until_that_is_committed()
     {
-        // r1 alone has the last entry, so it must not give r2 its vote; and without it r2 has no majority of both.
+        // Only r1 has the last entry, so it must not vote for r2. Without that vote, r2 has no majority in both
+        // configurations.
         Cluster cluster = new Cluster(2).Elect(1);
         cluster.Lose = (_, _, message) => IsLast(message);
         cluster.Begin(Changes.Remove(1));
@@ -209,7 +210,8 @@ public sealed class MembershipChangeTests
     [Fact]
     public void A_removed_replica_that_was_silent_for_a_while_is_given_time_to_hear_of_it()
     {
-        // Silent just before the removal, back just after: a new leader would not tell it either.
+        // r4 is cut off just before its removal and returns just after it. This leader must tell it, because a new
+        // leader would not.
         Cluster cluster = new Cluster(4).Elect(1);
         cluster.Isolate(4);
         cluster.Run(1.2);
@@ -245,7 +247,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_removed_replica_that_never_heard_of_it_disturbs_nobody()
+    public void A_replica_that_missed_its_removal_does_not_disturb_the_group()
     {
         Cluster cluster = new Cluster(3).Elect(1);
         cluster.Isolate(3);
@@ -293,7 +295,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void Votes_of_strangers_do_not_count()
+    public void Votes_of_non_members_do_not_count()
     {
         Lone lone = new Lone().BecomeCandidate();
         lone.Step(7, new RequestVoteReply(T(1), true));

@@ -84,7 +84,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Vote_requests_leave_and_the_own_vote_counts_once_durable()
+    public void Candidate_requests_votes_and_counts_its_own_only_once_its_vote_is_durable()
     {
         var lone = new Lone();
         lone.Replica.PersistsAtOnce = false;
@@ -130,7 +130,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Vote_leaves_once_durable()
+    public void Vote_is_sent_once_durable()
     {
         Lone lone = SlowFollower();
         Assert.Empty(lone.Step(2, new RequestVote(T(1), EntryId.Zero, false)));
@@ -161,7 +161,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Acknowledgement_leaves_once_the_entries_are_durable()
+    public void Acknowledgement_is_sent_once_the_entries_are_durable()
     {
         Lone lone = SlowFollower();
         Assert.Empty(lone.Step(2, Append(1, EntryId.Zero, 0, 1)));
@@ -239,7 +239,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Overwriting_before_the_first_write_was_taken_counts_right()
+    public void Entries_overwritten_before_the_first_write_leave_a_correct_durable_index()
     {
         var node = new RaftNode(Options(1), Fresh(3), TimeSpan.Zero);
         node.Step(R(2), Append(1, EntryId.Zero, 0, 1, 1), TimeSpan.Zero);
@@ -258,7 +258,7 @@ public sealed class AsynchronousPersistenceTests
         lone.Step(2, Append(1, EntryId.Zero, 1, 1, 1, 1));
         lone.Step(2, new InstallSnapshot(T(1), Id(1, 9), Simple(3)));
         Assert.Equal(I(0), lone.Node.DurableIndex);
-        // Of the old log only what was committed still counts.
+        // Only the committed part of the old log still counts.
         Assert.Equal([new AppendEntriesReply(T(1), I(1))], lone.PersistOne());
         Assert.Equal(I(1), lone.Node.DurableIndex);
         Assert.Equal([new AppendEntriesReply(T(1), I(9))], lone.PersistOne());
@@ -273,7 +273,7 @@ public sealed class AsynchronousPersistenceTests
         PersistRequest write = Assert.Single(lone.Replica.Writes);
         Assert.Equal(I(2), write.HardState!.Value.Commit);
 
-        // Committed while the entry is not handed out yet: the term's write goes without it.
+        // Entries are committed before they are handed to the disk. The first write must not include their commit.
         RaftNode node = new(Options(1),
             Fresh(3) with { HardState = new HardState(T(1), ReplicaId.None, I(0)), Entries = Entries(0, 1) },
             TimeSpan.Zero);

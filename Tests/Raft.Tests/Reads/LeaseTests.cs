@@ -97,7 +97,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void Aborted_transfer_that_told_nobody_gives_a_lease_by_a_round_started_after_it()
+    public void Transfer_aborted_before_TimeoutNow_allows_a_lease_from_a_later_round()
     {
         Lone lone = WithLease();
         lone.Propose("x");

@@ -21,7 +21,7 @@ public sealed class Figure7Tests
     {
         int rejections = 0;
         var cluster = new Cluster(3, disk: id => TestDisk.With(7, ReplicaId.None, 0, id == 2 ? follower : LeaderLog));
-        // r3 helps r1 to win: with its log (d) may not vote for the leader.
+        // r1 needs the vote of r3, because follower (d) has a newer log and must not vote for r1.
         cluster.Isolate(2);
         cluster.Elect(1);
         cluster.Heal();

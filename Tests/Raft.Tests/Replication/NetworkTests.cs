@@ -56,7 +56,7 @@ public sealed class NetworkTests
     }
 
     [Fact]
-    public void Every_message_twice_does_no_harm()
+    public void Duplicated_messages_do_no_harm()
     {
         var cluster = new Cluster(3).Elect(1);
         for (int i = 0; i < 8; i++) cluster.Propose($"{i}");

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Core.Tests;
 
-/// <summary>An idle group falls silent, and whatever happens to it wakes it.</summary>
+/// <summary>Tests that an idle group falls silent, and that any event wakes it.</summary>
 public sealed class SilenceTests
 {
     [Fact]
@@ -216,7 +216,7 @@ public sealed class SilenceTests
         Assert.True(cluster[1].Node.IsSilent && cluster[2].Node.IsSilent);
         Assert.True(cluster[1].Node.GetProgress(R(3))!.Value.IsAbsent);
 
-        // With all others gone there is no quorum to fall silent with.
+        // If all other members are gone, no quorum can agree to silence.
         cluster[1].Node.Wake(cluster.Now);
         cluster[1].Absent.Add(R(2));
         cluster[1].Node.OfferSilence(CollectionsMarshal.AsSpan(cluster[1].Absent), cluster.Now);
@@ -308,7 +308,7 @@ public sealed class SilenceTests
         Assert.False(lone.Node.IsSilent);
     }
 
-    // A leader of three that everybody agrees with, and the round of its offer.
+    // Returns the leader of three replicas that are all up to date, and the round in which it offers silence.
     private static Lone Idle(out ulong round)
     {
         Lone lone = new Lone().BecomeLeader().AcknowledgeAll();

@@ -171,7 +171,7 @@ public sealed class MitChurnTests
                 }
 
                 network.Run(0.15);
-                // A leader tells its client so while it still leads in the term of the entry.
+                // A leader reports a commit to its client only while it still leads in the entry's term.
                 foreach ((Replica leader, RaftNode life, EntryId id, string text) in waiting)
                     if (leader.IsLeader && leader.Node == life && life.Term == id.Term && life.CommitIndex >= id.Index)
                         acknowledged.Add(text);
@@ -205,7 +205,7 @@ public sealed class MitChurnTests
         }
     }
 
-    /// <summary>Everyone is up and connected: all agree, and one more entry commits.</summary>
+    /// <summary>With all replicas up and connected, their logs must agree and one more entry must commit.</summary>
     private static void End(Cluster cluster)
     {
         cluster.InFlight.Clear();

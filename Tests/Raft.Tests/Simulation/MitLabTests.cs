@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Core.Tests;
 
-/// <summary>The cases of MIT 6.5840 lab 3 (2 of 6.824), as far as a network driven by hand reaches.</summary>
+/// <summary>The cases of MIT 6.5840 lab 3 (2 of 6.824) that can run on a network driven by the test.</summary>
 public sealed class MitLabTests
 {
     [Fact]

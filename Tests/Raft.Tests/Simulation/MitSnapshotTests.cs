@@ -6,7 +6,7 @@ public sealed class MitSnapshotTests
 {
     private const int Rounds = 10;
 
-    /// <summary>A snapshot is due after so many commands of at most three bytes.</summary>
+    /// <summary>A snapshot is due after this many commands of at most three bytes.</summary>
     private const int Interval = 10;
     private const int LogLimitBytes = Interval * 3;
 
@@ -73,7 +73,7 @@ public sealed class MitSnapshotTests
         for (int round = 0; round < Rounds; round++)
         {
             ulong leader = cluster.ElectAny().Id.Value;
-            // Every third time it is the leader.
+            // In every third round the leader is that replica.
             ulong missing = ((leader + (ulong)(round % 3)) % 3) + 1;
             if (victim is Victim.Disconnected) cluster.Isolate(missing);
             if (victim is Victim.Crashed) cluster.Crash(missing);

@@ -88,7 +88,7 @@ internal sealed class RandomRun
         Replica replica = _cluster.Replicas[Below(_cluster.Replicas.Count)];
         replica.FallsSilent = _isQuiet;
         replica.AppliesAtOnce = _isQuiet;
-        // In a quiet time little is asked, so that the group comes to rest.
+        // Quiet periods have few requests, so that the group can fall silent.
         switch (_isQuiet && Below(10) != 0 ? Below(96) % 78 : Below(100))
         {
             case < 50: MoveMessage(); break;
@@ -113,7 +113,7 @@ internal sealed class RandomRun
         _cluster.Partition([.. _cluster.Replicas.Select(replica => replica.Id.Value).Where(_ => Below(2) == 0)]);
     }
 
-    // Mostly in order, now and then out of order, twice, or never.
+    // Delivers messages mostly in order, but sometimes out of order, twice or never.
     private void MoveMessage()
     {
         for (int count = 1 + Below(6); count > 0 && _cluster.InFlight.Count > 0; count--)
@@ -130,7 +130,7 @@ internal sealed class RandomRun
             else _cluster.Deliver(position);
         }
 
-        // What was held up for very long is lost, so that the queue does not grow without bound.
+        // Drop the oldest messages, so that the queue does not grow without bound.
         if (_cluster.InFlight.Count > 400) _cluster.InFlight.RemoveRange(0, 200);
     }
 
@@ -291,7 +291,7 @@ internal sealed class RandomRun
         replica.AppliesAtOnce = false;
     }
 
-    // A replica was told of a configuration, and then of an older one.
+    // Counts how often a replica reported a configuration and then an older one.
     private int CountUndone() => _cluster.Replicas.Sum(replica => replica.Told.Zip(replica.Told.Skip(1))
         .Count(pair => pair.Second.Configuration.Version < pair.First.Configuration.Version));
 
@@ -318,7 +318,8 @@ internal sealed class RandomRun
         replica.Turn(_cluster.Now);
     }
 
-    // A healed network and working disks: one leader, one log, everything committed is applied everywhere.
+    // Heals the network and the disks. Then there must be one leader and one log, and every replica must apply all
+    // committed entries.
     private void Recover()
     {
         _cluster.Heal();
@@ -332,7 +333,7 @@ internal sealed class RandomRun
             if (!replica.IsUp) _cluster.Restart(replica.Id.Value);
             replica.PersistAll(_cluster.Now);
 
-            // Whatever snapshot was under way was just lost, and its sender says so.
+            // Any snapshot in flight has just been lost, so report that to its sender.
             foreach (Replica follower in _cluster.Replicas) replica.Node.ReportSnapshotEnded(follower.Id, _cluster.Now);
             replica.Turn(_cluster.Now);
         }

@@ -4,7 +4,7 @@ using Orleans.Raft.Fuzz;
 
 namespace Orleans.Raft.Fuzz.Tests;
 
-/// <summary>What every program refuses on its command line, and how.</summary>
+/// <summary>Tests how every program refuses invalid command lines.</summary>
 public sealed class CommandLineTests
 {
     [Theory]

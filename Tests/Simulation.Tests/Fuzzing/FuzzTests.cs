@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Fuzz.Tests;
 
-/// <summary>A part of what <c>Tests/Fuzz</c> runs for hours: a fixed seed, and one that is new each time.</summary>
+/// <summary>A short run of <c>Tests/Fuzz</c>, with one fixed seed and one new seed each time.</summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const long Inputs = 4_000;
@@ -28,7 +28,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_same_number_is_the_same_input()
+    public void The_same_number_gives_the_same_input()
     {
         foreach (FuzzTarget target in Targets.All)
         {
@@ -71,7 +71,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         RefusesValid,
     }
 
-    /// <summary>Some bytes and their sum, modulo 256.</summary>
+    /// <summary>A parser whose input is some bytes and their sum modulo 256.</summary>
     private sealed class FaultyTarget(Fault fault) : FuzzTarget
     {
         public override string Name => "faulty";

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Linearizability.Tests;
 
-/// <summary>Writes histories by hand.</summary>
+/// <summary>Builds a history step by step.</summary>
 internal sealed class HistoryScript
 {
     private const string Group = "g1";

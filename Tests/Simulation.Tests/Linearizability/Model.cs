@@ -36,7 +36,7 @@ internal sealed class Model
         }
     }
 
-    /// <summary>Whether the store would answer this; if so it is applied.</summary>
+    /// <summary>Whether the store would give this answer. If so, the operation is applied.</summary>
     public bool Explains(Operation operation, Answer? answer)
     {
         Answer mine = Apply(operation);

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Linearizability.Tests;
 
-/// <summary>What a random history is made of.</summary>
+/// <summary>The parameters of a random history.</summary>
 /// <param name="UnknownPercent">How many operations end without an answer.</param>
-/// <param name="UniqueValues">False: all values come from a few short texts.</param>
+/// <param name="UniqueValues">If false, all values come from a few short texts.</param>
 /// <param name="Weights">The weights of get, put, append, delete, compare-and-set and scan.</param>
 internal sealed record HistoryShape(int Operations, int Clients, int Keys, int UnknownPercent, bool UniqueValues,
     int[] Weights)
@@ -13,8 +13,8 @@ internal sealed record HistoryShape(int Operations, int Clients, int Keys, int U
 }
 
 /// <summary>
-/// A history of an atomic store: each operation takes effect at a random moment between invocation and return; one of
-/// unknown outcome at once, much later, or never.
+/// A history of an atomic store. Each operation takes effect at a random moment between its call and its return. An
+/// operation with an unknown outcome takes effect at once, much later or never.
 /// </summary>
 internal sealed class RandomHistory
 {

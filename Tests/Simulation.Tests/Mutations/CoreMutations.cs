@@ -117,7 +117,7 @@ public sealed class CoreMutations
             2 => TestDisk.With(3, ReplicaId.None, 0),
             _ => TestDisk.With(3, ReplicaId.None, 0, 3),
         }, change: options => options with { MaxAppendBytes = 1, Faults = faults });
-        // r1 leads t4 and brings r2 its entries of t2, but nothing of t4 that r2 could take.
+        // r1 leads t4 and copies its entries of t2 to r2, but r2 gets no entry of t4 that it could accept.
         cluster.Isolate(3);
         cluster.Lose = (_, _, message) => message is AppendEntries { Entries: var entries }
             && cluster[2].Disk.LastIndex > I(0) && entries.ToArray().Any(entry => entry.Term == T(4));
@@ -166,7 +166,7 @@ public sealed class CoreMutations
         cluster.Isolate(3);
         cluster.Propose("x");
         cluster.DeliverAll();
-        // r2 has it, but does not know that it is committed.
+        // r2 has the entry, but does not know that it is committed.
         cluster.Crash(1);
         cluster.Heal();
         cluster.Lose = (_, _, message) => message is AppendEntries;
@@ -191,7 +191,7 @@ public sealed class CoreMutations
         cluster.Elect(2);
         cluster.Propose(cluster[2], "new");
         cluster.DeliverAll();
-        // r1 has not noticed yet, and what r2 said before it voted arrives now.
+        // r1 has not noticed the election yet. The answers that r2 sent before it voted arrive now.
         LogIndex floor = BeginRead(cluster, 1);
         foreach (RaftMessage answer in answers) cluster.Hand(R(2), R(1), answer);
         RequireReads(cluster[1], floor);
@@ -247,7 +247,7 @@ public sealed class CoreMutations
     internal static Cluster StartCluster(FaultPoints faults, Func<ulong, TestDisk>? disk = null) =>
         new(3, change: options => options with { Faults = faults }, disk: disk);
 
-    /// <summary>The leader, r1, starts a round; what a follower answers is taken from the network.</summary>
+    /// <summary>Lets the leader r1 start a round, and holds back one follower's answers.</summary>
     internal static List<RaftMessage> HoldHeartbeatAnswers(Cluster cluster, ulong follower)
     {
         var held = new List<RaftMessage>();
@@ -264,7 +264,7 @@ public sealed class CoreMutations
         return held;
     }
 
-    // Returns what was committed when it began.
+    // Begins a read, and returns the commit index at that moment.
     private static LogIndex BeginRead(Cluster cluster, ulong id)
     {
         Assert.True(cluster[id].IsLeader);

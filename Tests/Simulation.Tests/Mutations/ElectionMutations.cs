@@ -4,7 +4,7 @@ using static Orleans.Raft.Core.Tests.Make;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in voting and in what leases rest on.</summary>
+/// <summary>Bugs in voting and in the promises that leases depend on.</summary>
 public sealed class ElectionMutations
 {
     [Fact]
@@ -106,7 +106,7 @@ public sealed class ElectionMutations
         cluster.Isolate(1);
         cluster.Now += ElectionTimeout - TimeSpan.FromMilliseconds(1);
         foreach (RaftMessage answer in answers) cluster.Hand(R(2), R(1), answer);
-        // The followers have kept their promise by now.
+        // The followers' promise not to vote ends now.
         cluster.Now += TimeSpan.FromMilliseconds(1);
         CampaignAhead(cluster, 2);
         Assert.True(cluster[2].IsLeader && cluster[1].IsLeader);

@@ -36,7 +36,7 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(OftenFound))]
-    public void The_simulator_finds(string bug)
+    public void The_simulator_finds_the_bug(string bug)
     {
         var options = new SimulationOptions { Bug = Enum.Parse<FaultPoint>(bug), Storage = SimulatedStorage.Disks };
         SimulationResult? found =

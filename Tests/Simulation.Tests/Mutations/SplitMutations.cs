@@ -19,7 +19,7 @@ public sealed class SplitMutations
     {
         StoreCluster cluster = Start(faults, logBytes: 2048);
         NodeName full = SplitClusterTests.CrowdOut(cluster);
-        // Room again, but for the parent's snapshot only.
+        // The disk has room again, but only for the parent's snapshot.
         SplitClusterTests.ForgetFullDisk(cluster, full);
         for (int i = 0; i < 100; i++)
             cluster.Disks[full].FailNext(DiskOperationKind.Write, "g2-", DiskFailure.Full);
@@ -32,7 +32,8 @@ public sealed class SplitMutations
         cluster.CrashNode(full);
         SplitClusterTests.ForgetFullDisk(cluster, full);
         cluster.StartNode(full);
-        // The others only confirm that its folder is not an older copy. It must have the new group by itself.
+        // The others only confirm that the node's folder is not an older copy. The node must recover the new group from
+        // its own disk.
         cluster.RunUntil(() => cluster.IsFormed(full), Seconds(5), "it is back");
         cluster.Isolate(full);
         cluster.RunFor(Seconds(5));

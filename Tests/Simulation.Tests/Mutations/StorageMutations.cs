@@ -92,7 +92,7 @@ public sealed class StorageMutations
         Machine machine = Start(faults, segmentBytes: 8192);
         machine.OpenReplica(G1).Write(hardState: new HardState(new Term(3), new ReplicaId(2), default));
         RemovalTests.RunHot(machine, machine.OpenReplica(G2), 1, 100);
-        Assert.DoesNotContain("log/00000002.log", machine.Disk.Files); // Nor is the first needed any more.
+        Assert.DoesNotContain("log/00000002.log", machine.Disk.Files); // So the first segment is obsolete too.
         machine.Reopen();
         HardState state = machine.OpenReplica(G1).State.HardState;
         Assert.True(state == new HardState(new Term(3), new ReplicaId(2), default), "the idle group's vote is lost");

@@ -132,7 +132,7 @@ public sealed class StoreMutations
         NodeName behind = cluster.Followers()[0];
         cluster.Isolate(behind);
         for (int i = 0; i < 100; i++) cluster.Put(client, $"k{i % 30}", new string('v', 700));
-        // Damage at the sender, once: on the way the frame's own checksum would catch it.
+        // Damage one chunk at the sender. The frame's checksum would catch damage on the network.
         Replica receiver = cluster.ReplicaOn(behind);
         bool damaged = false;
         cluster.Network.Filter = (_, to, frame) =>

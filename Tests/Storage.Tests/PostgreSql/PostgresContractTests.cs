@@ -3,8 +3,10 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>What every kind of storage promises, on a real server. Xunit cannot skip the tests of the contract for a
-/// reason found at run time. So a test that can be skipped calls them.</summary>
+/// <summary>
+/// Runs the tests of the storage contract on a real server. Xunit cannot skip those tests at run time, so a test that
+/// can be skipped calls them.
+/// </summary>
 public sealed class PostgresContractTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     private sealed class OnServer(StorageMachine machine) : StorageContract(machine);

@@ -68,7 +68,7 @@ public sealed class PostgresMachine : StorageMachine
         return machine;
     }
 
-    /// <summary>The same slot as another server has it.</summary>
+    /// <summary>Switches to the same slot on another server.</summary>
     public void MoveTo(PostgresServer server)
     {
         Options = Options with { ConnectionString = server.ConnectionString(Database, Database) };

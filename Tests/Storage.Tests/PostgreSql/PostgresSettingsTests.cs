@@ -13,7 +13,7 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
     [PostgresTheory]
     [InlineData("fsync")]
     [InlineData("full_page_writes")]
-    public async Task A_server_that_acknowledges_what_it_may_lose_is_refused_as_soon_as_it_begins_to(string setting)
+    public async Task A_server_is_refused_as_soon_as_its_settings_allow_it_to_lose_acknowledged_writes(string setting)
     {
         await using PostgresServer server = await PostgresServer.StartAsync();
         PostgresMachine machine = await PostgresMachine.MakeAsync(server, "db");
@@ -133,8 +133,10 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
         await machine.Slot.DisposeAsync();
     }
 
-    /// <summary>Behind a pooler that shares sessions, a statement may run where another slot's connection prepared one of
-    /// the same name.</summary>
+    /// <summary>
+    /// Behind a pooler that shares sessions, a statement may run in a session where another slot has prepared a
+    /// statement of the same name.
+    /// </summary>
     [PostgresFact]
     public async Task A_prepared_statement_neither_changes_nor_confirms_anything_in_another_session()
     {

@@ -4,7 +4,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>What the storage assumes of a real server: its transactions, its failures and its settings.</summary>
+/// <summary>Tests the storage's assumptions about a real server's transactions, failures and settings.</summary>
 public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     [PostgresFact]
@@ -101,7 +101,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
         await machine.Slot.DisposeAsync();
     }
 
-    /// <summary>A server whose transaction ids run out warns at each write, and still takes all of them.</summary>
+    /// <summary>A server that is running out of transaction ids warns at each write, but still accepts it.</summary>
     [PostgresFact]
     public async Task A_warning_that_has_nothing_to_do_with_standbys_fails_no_flush()
     {
@@ -260,7 +260,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     [InlineData("delete from \"slot-1\".entry where index = 2", "entry", "entry i2 is missing")]
     [InlineData("update \"slot-1\".replica set vote = vote + 1", "replica", "(group_id)=(1)")]
     [InlineData("update \"slot-1\".formation set data = '\\x00'", "formation", "checksum")]
-    public async Task A_row_that_is_not_what_was_written_is_refused_by_table_and_key(
+    public async Task A_damaged_row_is_refused_with_its_table_and_key(
         string damage, string table, string key)
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();

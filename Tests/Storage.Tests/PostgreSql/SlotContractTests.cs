@@ -2,10 +2,12 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>What every kind of storage promises, in a database.</summary>
+/// <summary>Runs the tests of the storage contract on a simulated database.</summary>
 public sealed class SlotContractTests() : DeterministicStorageContract(new SlotMachine());
 
-/// <summary>The same with connections that break now and then, before or after a question took effect.</summary>
+/// <summary>
+/// Runs the storage contract with connections that sometimes break, before or after a query takes effect.
+/// </summary>
 public sealed class SlotContractOnBrokenConnectionsTests() : StorageContract(new SlotMachine
 {
     Database = { BrokenPerMille = 300 },
@@ -15,7 +17,7 @@ public sealed class SlotContractOnBrokenConnectionsTests() : StorageContract(new
 public sealed class SlotPropertyTests
 {
     [Fact]
-    public void Whatever_happens_each_group_recovers_a_state_from_the_last_acknowledged_one_on()
+    public void Each_group_always_recovers_its_last_acknowledged_state_or_a_later_one()
     {
         int restarts = 0, snapshots = 0, retirements = 0;
         long writes = 0, broken = 0, repeated = 0;

@@ -41,7 +41,7 @@ public sealed class SlotFailureTests
     }
 
     [Fact]
-    public void An_outage_stalls_the_flush_says_why_and_ends_with_it()
+    public void An_outage_stalls_a_flush_and_is_reported_until_the_database_is_back()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
@@ -122,7 +122,7 @@ public sealed class SlotFailureTests
     }
 
     [Fact]
-    public void A_crash_waits_for_nothing_and_what_waits_for_it_is_told_that_its_outcome_is_unknown()
+    public void A_crash_does_not_wait_and_pending_requests_get_an_unknown_outcome()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);

@@ -64,7 +64,7 @@ public sealed class SlotFencingTests
         Assert.True(first.NeedsConfirming);
         _machine.Run(() => first.ConfirmAsync().AsTask());
         _machine.Open();
-        Assert.True(older.Storage.IsCurrent); // It has asked nothing since, so it cannot know.
+        Assert.True(older.Storage.IsCurrent); // It has sent no query since, so it cannot know.
         Assert.Throws<FencedException>(() => _machine.Run(() => first.ConfirmAsync().AsTask()));
         Assert.False(older.Storage.IsCurrent);
     }
@@ -86,7 +86,7 @@ public sealed class SlotFencingTests
     }
 
     [Fact]
-    public void Calls_that_come_while_a_question_is_under_way_share_the_next_one()
+    public void Calls_that_arrive_during_a_query_share_the_next_query()
     {
         _machine.Open();
         _machine.Database.SlowDown(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(10));
@@ -102,7 +102,7 @@ public sealed class SlotFencingTests
             _machine.Scheduler.RunUntilIdle();
         }
         Assert.True(first.IsCompletedSuccessfully);
-        Assert.All(others, other => Assert.False(other.IsCompleted)); // They came after that question was asked.
+        Assert.All(others, other => Assert.False(other.IsCompleted)); // These calls came after the query was sent.
         _machine.Settle();
         Assert.All(others, other => Assert.True(other.IsCompletedSuccessfully));
         Assert.Equal(2, _machine.Database.Asked[DatabaseQuestion.Confirm]);

@@ -11,7 +11,7 @@ internal sealed class SlotMachine : StorageMachine
     private static readonly DatabaseStorageOptions s_defaults =
         new() { Scheduler = TaskScheduler.Default, Time = TimeProvider.System };
 
-    // Lets a flush arrive that an earlier opening has sent.
+    // Delivers a flush that an earlier opening has sent.
     private Action? _late;
 
     public SimulatedDatabase Database { get; }
@@ -50,7 +50,7 @@ internal sealed class SlotMachine : StorageMachine
             }
             catch (DatabaseException failure) when (failure.Failure == DatabaseFailure.Unavailable && !Database.IsDown)
             {
-                // The connection broke on purpose.
+                // The test broke the connection on purpose.
             }
         }
     });

@@ -60,7 +60,7 @@ public sealed class SlotSchemaTests(PostgresFixture fixture) : IClassFixture<Pos
     }
 
     [PostgresFact]
-    public async Task Of_several_processes_that_make_a_slot_at_once_one_makes_it_and_the_others_find_it()
+    public async Task If_several_processes_create_a_slot_at_once_one_creates_it_and_the_others_find_it()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         PostgresOptions other = machine.Options with { Slot = "slot-2" };
