@@ -11,8 +11,8 @@ namespace Orleans.Raft.Server;
 internal sealed class EnteringLifetime(
     [FromKeyedServices(nameof(EnteringLifetime))] IHostLifetime inner, IServiceProvider services) : IHostLifetime
 {
-    /// <summary>Wraps the lifetime that the host has so far. The container still creates and disposes of
-    /// that.</summary>
+    /// <summary>Wraps the host's current lifetime. The container still creates and disposes of the wrapped
+    /// one.</summary>
     public static void Wrap(IServiceCollection services)
     {
         if (services.LastOrDefault(s => s.ServiceType == typeof(IHostLifetime) && !s.IsKeyedService) is not { } own)
@@ -27,7 +27,7 @@ internal sealed class EnteringLifetime(
     {
         await inner.WaitForStartAsync(cancellationToken);
         SeedEntrance entrance = services.GetRequiredService<SeedEntrance>();
-        // Orleans takes a good part of its start to build its serializer, and needs no address for that.
+        // Orleans spends much of its start building its serializer. That needs no address, so it runs meanwhile.
         await Task.WhenAll(Task.Run(services.GetRequiredService<Serializer>, cancellationToken),
             entrance.EnterAsync(cancellationToken));
     }

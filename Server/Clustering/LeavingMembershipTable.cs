@@ -5,7 +5,8 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Lets a silo stop although most seeds have stopped before it, as happens whenever a whole cluster stops. Orleans
-/// would try for minutes to write that the silo leaves. Instead, its row stays as that of a silo that was killed.
+/// would try for minutes to record that the silo leaves. This table gives up instead, and the silo's row stays as if
+/// the silo had been killed.
 /// </summary>
 internal sealed class LeavingMembershipTable(IMembershipTable inner, ILogger logger) : ForwardingMembershipTable(inner)
 {
@@ -30,7 +31,7 @@ internal sealed class LeavingMembershipTable(IMembershipTable inner, ILogger log
 
     public override Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         entry.SiloAddress.Equals(_leaving)
-            // After a refusal Orleans reads again, and comes back with the old version.
+            // On giving up this returns false. Orleans then reads version 0, and its next update gets true.
             ? TryAsync(() => Inner.UpdateRowAsync(entry, etag, tableVersion),
                 tableVersion.VersionEtag == UnavailableEtag)
             : Inner.UpdateRowAsync(entry, etag, tableVersion);

@@ -24,7 +24,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
     public async Task EnterAsync(CancellationToken cancellationToken)
     {
         if (_hasEntered) return;
-        // The entrance takes every silo at this endpoint for dead, so none may be listening there.
+        // SiloEntrance treats every earlier silo at this endpoint as dead, so none may still be listening there.
         RequireFree("SiloPort", endpoints.Value.SiloListeningEndpoint ?? silo.Endpoint);
         RequireFree("GatewayPort", endpoints.Value.GatewayListeningEndpoint ?? silo.GatewayAddress?.Endpoint);
         await folder.RememberAsync(silo.Name);

@@ -25,7 +25,8 @@ internal sealed class SeedEpoch
 
     public string Directory { get; }
 
-    /// <summary>The grain directory holds versions of the lost table. Orleans takes an unknown silo in such an entry
-    /// for dead only if the present table's version is higher.</summary>
+    /// <summary>The first version of this epoch's membership table. Entries of the grain directory still hold versions
+    /// of the lost table. Orleans treats an unknown silo in such an entry as dead only if the current table's version
+    /// is higher.</summary>
     public int FirstTableVersion => Number * TableVersionsPerEpoch;
 }

@@ -3,8 +3,8 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Unhealthy if this silo has failed as a seed. Degraded while fewer seeds hold the membership table than
-/// should: restarting this silo would not help then.</summary>
+/// <summary>Reports Unhealthy if this silo has failed as a seed. If too few seeds hold the membership table, it reports
+/// only Degraded, because restarting this silo would not help.</summary>
 internal sealed class SeedHealthCheck(SeedGroup seeds, SeedList list) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,

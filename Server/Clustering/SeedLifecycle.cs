@@ -4,7 +4,7 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Runs the seeds around the silo: they start before it listens, and stop after it has left.</summary>
+/// <summary>Starts the seed group before the silo listens, and stops it after the silo has left.</summary>
 internal sealed class SeedLifecycle(SeedGroup seeds, SeedEntrance entrance, LeavingMembershipTable table,
     ILocalSiloDetails silo, IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>
 {

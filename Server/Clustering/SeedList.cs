@@ -52,7 +52,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         HostAddress[] here = [.. _entries.Where(entry => IsHere(entry.Seed, entry.Addresses, advertised, listensOnAll))
             .Select(entry => entry.Seed)];
         int port = ChoosePort(here);
-        // A seed that was taken off the list goes on until it is stopped, because it may still hold the table.
+        // A seed that was removed from the list stays a seed until it is stopped, because it may still hold the table.
         if (port == 0 || (seeds.Length > 0 && here.Length == 0 && SeedNames.Find(directory) is null))
             return (seeds, null);
         if (port == endpoints.SiloPort || port == endpoints.GatewayPort)
@@ -66,7 +66,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
                 new HostAddress(advertised.ToString(), port), Replicas));
     }
 
-    /// <summary>Null leaves the choice to Orleans.</summary>
+    /// <summary>Chooses this silo's address from the list of seeds; null if Orleans should choose it.</summary>
     private IPAddress? ChooseAddress()
     {
         // Many systems resolve their own host name to a loopback address, although others reach them by that name.
@@ -84,7 +84,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         bool areAllHere = addresses.All(address => address.Equals(advertised) || _machine.Has(address));
         if (!addresses.Contains(advertised))
             return areAllHere && (IsHostName(seed) || (listensOnAll && addresses.Length > 0));
-        // Each machine behind such a name would take itself for that seed.
+        // If a seed's name resolved to several machines, each of them would act as that seed.
         return areAllHere ? true : throw OrleansRaftSiloOptions.Refuse("Seeds", options.Seeds,
             $"a list of single machines, but {seed.Host} resolves to this machine and to others");
     }

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class SiloGreeter(IServiceProvider services) : GrainServiceClient<ISiloGreeting>(services)
 {
-    /// <summary>Never fails: it is for the probes to find out whether a silo that does not answer is dead.</summary>
+    /// <summary>Never fails. Orleans' probes decide whether a silo that does not answer is dead.</summary>
     public async Task GreetAsync(IEnumerable<SiloAddress> silos) =>
         await Task.WhenAll(silos.Select(silo => GetGrainService(silo).Greet()))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -12,8 +12,8 @@ internal static class HealthServices
         .AddSingleton<StoreProgress>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
 
-    /// <summary>Hands over the store once Orleans has created it. A probe must not create it: that would fix the silo's
-    /// address before the silo has read the membership table.</summary>
+    /// <summary>Passes the store to the health service once Orleans has created it. A probe must not create the store:
+    /// that would fix the silo's address before the silo has read the membership table.</summary>
     private sealed class StoreHandOff(OrleansRaftHealth health, StoreProgress store)
         : ILifecycleParticipant<ISiloLifecycle>
     {

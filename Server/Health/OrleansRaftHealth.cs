@@ -27,8 +27,8 @@ public sealed class OrleansRaftHealth
     public string? WhyNotReady =>
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
-    /// <summary>Why the silo is not ready, or still lacks writes that it missed while it was not. A rolling restart
-    /// must wait for this. Other silos that are down are no such reason.</summary>
+    /// <summary>Why the silo is not ready, or still lacks writes that it missed meanwhile. A rolling restart must wait
+    /// until this is null. That other silos are down does not count as a reason.</summary>
     public async Task<string?> WhyNotCaughtUpAsync()
     {
         if ((WhyNotLive ?? WhyNotReady) is { } why)

@@ -5,11 +5,11 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Tells how far this silo's part of the store has come since its start, and what holds it up.</summary>
+/// <summary>Reports how far this silo's part of the store has started, and what it waits for.</summary>
 internal sealed class StoreProgress(SiloNodes nodes, SiloAddresses silos, SiloNetwork network)
 {
-    /// <summary>Under load a follower is always a little behind. It has caught up if it applies within this time what
-    /// its leader had committed.</summary>
+    /// <summary>Under load a follower is always a little behind. It counts as caught up if it needs at most this long
+    /// to apply the entries that its leader had committed.</summary>
     private static readonly TimeSpan AllowedLag = TimeSpan.FromMilliseconds(500);
 
     public SiloNodes Nodes => nodes;

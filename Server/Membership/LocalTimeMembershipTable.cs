@@ -19,7 +19,7 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
     private readonly Lock _lock = new();
     private readonly Dictionary<SiloAddress, SiloSighting> _sightings = [];
 
-    /// <summary>Whether the table could not be used since it was last read.</summary>
+    /// <summary>Whether a call to the table has failed since all rows were last read.</summary>
     private bool _wasAway;
 
     public override async Task<MembershipTableData> ReadAll()
@@ -54,8 +54,8 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
     public override Task UpdateIAmAlive(MembershipEntry entry) => WatchAsync(WriteAsync(entry));
 
     /// <summary>
-    /// Removes old rows. If a starting silo's row looks old because its clock is behind, this leaves all rows to a
-    /// later call.
+    /// Removes old rows. A starting silo's row can look old because that silo's clock is behind. In that case no row is
+    /// removed until a later call.
     /// </summary>
     public override async Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate)
     {

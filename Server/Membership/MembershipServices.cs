@@ -4,7 +4,7 @@ using Orleans.Configuration;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The rules around a membership table, which are the same wherever the table is kept.</summary>
+/// <summary>Wraps a membership table in the rules that apply wherever the table is kept.</summary>
 internal static class MembershipServices
 {
     /// <param name="silenceLimit">After this time, the vote of a silent silo is no longer needed to declare another

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Makes sure that two silos of one name, started at the same moment, do not both enter the cluster. A change succeeds
-/// only if the table has not changed since it was read, so the second silo always sees the row of the first.
+/// Keeps two silos with the same name from both entering the cluster, even if they start at the same moment. A change
+/// succeeds only if the table has not changed since it was read, so the second silo always sees the row of the first.
 /// </summary>
 internal sealed class OneNameMembershipTable(IMembershipTable inner) : ForwardingMembershipTable(inner)
 {

@@ -5,9 +5,9 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Prepares a silo's entry into its cluster. It checks that no running silo has the name, and chooses an address that
-/// no earlier run had. It also declares crashed silos dead, because Orleans would wait for their answers: an earlier
-/// run with this name, and silos that died when no other was left to notice. It compares no clocks: a silo is alive if
-/// it answers, or if its heartbeat in the table changes.
+/// no earlier run had. It also declares crashed silos dead, because Orleans would wait for their answers. These are an
+/// earlier run with this name, and silos that died when no other was left to notice. It compares no clocks: a silo is
+/// alive if it answers, or if its heartbeat in the table changes.
 /// </summary>
 /// <param name="own">Where this silo will listen. No other program listens there.</param>
 /// <param name="warn">Called with a message if the silo has to wait.</param>
@@ -44,7 +44,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     private bool _isClusterUp;
     private bool _hasWarned;
 
-    /// <summary>The run that last used this silo's data directory. It has ended unless it answers.</summary>
+    /// <summary>The run that last used this silo's data directory. It counts as ended unless it answers.</summary>
     public SiloAddress? EarlierRun { get; init; }
 
     /// <summary>How long to wait for a silent silo when no other is up. Default <see cref="SilenceLimit"/>.</summary>
@@ -67,7 +67,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
     /// <summary>
     /// Chooses a generation above all others. Orleans numbers a silo's runs by their start times, and treats all but
-    /// the highest as dead. After the clock was set back, that would hit the new run.
+    /// the highest as dead. If the clock was set back, it would treat the new run as dead.
     /// </summary>
     private async Task<int> ChooseGenerationAsync(CancellationToken cancellationToken)
     {
@@ -77,7 +77,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     }
 
     /// <summary>Checks every silo that the table does not list as dead.</summary>
-    /// <returns>The silent ones that this silo has to wait for.</returns>
+    /// <returns>The silent silos that this silo has to wait for.</returns>
     private async Task<List<MembershipEntry>> CheckOthersAsync(SiloAddress address, CancellationToken cancellationToken)
     {
         MembershipEntry[] others = [.. (await ReadTableAsync(cancellationToken)).Members.Select(m => m.Item1)
@@ -138,7 +138,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
     private TimeSpan SilenceOf(MembershipEntry entry) => time.GetElapsedTime(_first[entry.SiloAddress].ReadAt);
 
-    /// <summary>A silo that is not active yet, or no longer, writes no heartbeats.</summary>
+    /// <summary>The short limit applies only to an active silo, because only active silos write heartbeats.</summary>
     private TimeSpan LimitOf(MembershipEntry entry) =>
         entry.SiloName == name.Value && entry.Status == SiloStatus.Active ? TakeoverLimit : SilenceAllowed;
 

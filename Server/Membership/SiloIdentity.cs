@@ -19,7 +19,8 @@ internal sealed class SiloIdentity(IOptions<SiloOptions> silo, IOptions<ClusterO
 
     public IPEndPoint Endpoint { get; } = new(endpoints.Value.AdvertisedIPAddress, endpoints.Value.SiloPort);
 
-    /// <summary>If it is read before <see cref="Offer"/>, it goes by the clock and the silo's own last run.</summary>
+    /// <summary>The address of this run. If it is read before <see cref="Offer"/> was called, its generation comes from
+    /// the clock and the silo's own last run.</summary>
     public SiloAddress SiloAddress => _address ?? Offer(SiloAddress.New(Endpoint,
         Math.Max(SiloAddress.AllocateNewGeneration(), (folder?.LastRun?.Generation ?? 0) + 1)));
 
@@ -28,7 +29,7 @@ internal sealed class SiloIdentity(IOptions<SiloOptions> silo, IOptions<ClusterO
         ? null!
         : SiloAddress.New(endpoints.Value.AdvertisedIPAddress, endpoints.Value.GatewayPort, 0);
 
-    /// <summary>Takes an address unless this run has one, and returns the one it has then.</summary>
+    /// <summary>Sets the address of this run unless it is already set. Returns the address in effect.</summary>
     public SiloAddress Offer(SiloAddress address) =>
         Interlocked.CompareExchange(ref _address, address, null) ?? address;
 }

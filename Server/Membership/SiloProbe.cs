@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>What an attempt to connect to a silo says about it.</summary>
+/// <summary>The result of an attempt to connect to a silo.</summary>
 internal enum ProbeResult
 {
     /// <summary>The silo runs.</summary>

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Server;
 
-/// <summary>What this silo has read in another silo's row, and when it read that, by this machine's clock.</summary>
+/// <summary>Remembers another silo's row, and when this silo read it by this machine's clock.</summary>
 internal sealed class SiloSighting
 {
     private readonly TimeProvider _time;
@@ -51,8 +51,8 @@ internal sealed class SiloSighting
             _latestVote is { } latest ? [Tuple.Create(latest.Vote.Item1, latest.Read.Utc)] : []);
     }
 
-    /// <summary>Makes the entry to write from one that <see cref="Translate"/> has made and Orleans has
-    /// changed.</summary>
+    /// <summary>Puts the stored times back into an entry from <see cref="Translate"/>, so that Orleans' changes to it
+    /// can be written.</summary>
     public MembershipEntry Restore(MembershipEntry entry) => With(entry, _started,
         entry.IAmAliveTime == _heartbeatRead.Utc ? _heartbeat : entry.IAmAliveTime,
         [.. VotesIn(entry).Select(vote => _latestVote is { } latest && vote.Item1.Equals(latest.Vote.Item1)
@@ -76,7 +76,7 @@ internal sealed class SiloSighting
         IAmAliveTime = heartbeat,
     };
 
-    /// <summary>A moment that keeps its distance from now, even if this machine's clock is set.</summary>
+    /// <summary>A point in time whose age stays correct even if this machine's clock is set.</summary>
     private sealed class Moment(TimeProvider time)
     {
         private static readonly TimeSpan Drift = TimeSpan.FromSeconds(1);

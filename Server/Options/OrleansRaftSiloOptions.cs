@@ -64,7 +64,7 @@ public sealed class OrleansRaftSiloOptions
     /// another kind of clustering the first silo of the cluster.</summary>
     public string? Nodes { get; set; }
 
-    /// <summary>What was wrong with the configuration that these options were read from.</summary>
+    /// <summary>The problems that were found while these options were read from the configuration.</summary>
     internal List<string> ReadProblems { get; } = [];
 
     internal string[]? NodeNames => Nodes?.Split(',', StringSplitOptions.TrimEntries);

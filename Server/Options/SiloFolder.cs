@@ -6,7 +6,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>What a silo remembers from one run to the next.</summary>
+/// <summary>The facts that a silo remembers from one run to the next.</summary>
 /// <param name="LastRun">The address of the silo's latest run.</param>
 /// <param name="HasStore">Whether the silo has been a node of a formed store. Then it never forms a new one.</param>
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false);
@@ -57,7 +57,7 @@ internal sealed class SiloFolder
         return configured ?? _memory?.Name ?? Dns.GetHostName();
     }
 
-    /// <summary>Keeps the silo's name, and a change of the rest. Durable on return.</summary>
+    /// <summary>Saves the silo's name and an optional change to the other fields. Durable on return.</summary>
     public async Task RememberAsync(string name, Func<SiloMemory, SiloMemory>? change = null)
     {
         SiloMemory next = _memory is null ? new SiloMemory(Version, name) : _memory with { Name = name };

@@ -2,7 +2,8 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The stored form of reminders and registrations. Rows hold the grain's id, which keys may shorten.</summary>
+/// <summary>The stored form of reminders and registrations. Each row holds the grain's full id, because its key may
+/// hold only a shortened one.</summary>
 internal static class GrainRows
 {
     public static byte[] Encode(ReminderEntry reminder, string etag) => RowFormat.Write(writer =>

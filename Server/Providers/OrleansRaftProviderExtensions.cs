@@ -17,8 +17,8 @@ public static class OrleansRaftProviderExtensions
 {
     private const string DefaultStorage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
-    /// <summary>Keeps every <c>[PersistentState]</c> that names no storage in the store. A write returns when a
-    /// majority of replicas has it on disk.</summary>
+    /// <summary>Makes the store the storage of every <c>[PersistentState]</c> that names no other. A write returns when
+    /// a majority of replicas has it on disk.</summary>
     public static ISiloBuilder AddOrleansRaftGrainStorageAsDefault(
         this ISiloBuilder builder, Action<OrleansRaftGrainStorageOptions>? configure = null) =>
         builder.AddOrleansRaftGrainStorage(DefaultStorage, configure);
@@ -44,7 +44,7 @@ public static class OrleansRaftProviderExtensions
         return builder.AddReminders();
     }
 
-    /// <summary>Registers all grains that name no directory in the store. At most one activation of a grain is
+    /// <summary>Makes the store the directory of all grains that name no other. At most one activation of a grain is
     /// registered at any moment, also while silos join or die.</summary>
     public static ISiloBuilder AddOrleansRaftGrainDirectoryAsDefault(this ISiloBuilder builder) =>
         builder.AddOrleansRaftGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
@@ -64,8 +64,8 @@ public static class OrleansRaftProviderExtensions
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
     }
 
-    /// <summary>Keeps every <c>[TransactionalState]</c> that names no storage in the store. The silo also needs
-    /// <c>UseTransactions()</c>.</summary>
+    /// <summary>Makes the store the storage of every <c>[TransactionalState]</c> that names no other. The silo also
+    /// needs <c>UseTransactions()</c>.</summary>
     public static ISiloBuilder AddOrleansRaftTransactionalStateStorageAsDefault(
         this ISiloBuilder builder, Action<OrleansRaftTransactionalStateOptions>? configure = null) =>
         builder.AddOrleansRaftTransactionalStateStorage(DefaultStorage, configure);
@@ -98,7 +98,7 @@ public static class OrleansRaftProviderExtensions
         return builder;
     }
 
-    /// <summary>Registers an <c>IDistributedLockProvider</c> whose locks end with their holder. Inject it as
+    /// <summary>Registers an <c>IDistributedLockProvider</c> whose locks expire when their holder dies. Inject it as
     /// <see cref="RaftLockProvider"/> for fencing tokens and leader election.</summary>
     public static ISiloBuilder AddOrleansRaftDistributedLocks(
         this ISiloBuilder builder, Action<OrleansRaftLockOptions>? configure = null)

@@ -59,8 +59,8 @@ internal sealed class RaftTransactionalStorage<TState>(
     }
 
     /// <summary>
-    /// Gives the record a new version, so that an unanswered write can no longer be applied. Orleans takes a
-    /// transaction for aborted if it loads no commit record, so that record must not arrive afterwards.
+    /// Gives the record a new version, so that an unanswered write can no longer be applied. Orleans treats a
+    /// transaction as aborted if it loads no commit record, so that record must not arrive afterwards.
     /// </summary>
     private async Task FenceAsync()
     {

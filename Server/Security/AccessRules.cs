@@ -6,7 +6,7 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>What a client may do. Each level includes those before it.</summary>
+/// <summary>A client's level of access. Each level includes those before it.</summary>
 internal enum Access
 {
     None,
@@ -48,13 +48,13 @@ internal sealed class AccessRules
     /// <summary>The access of a client without a known token or name.</summary>
     public Access Everybody { get; }
 
-    /// <summary>Tokens are compared by their hashes, so the time that it takes tells nothing about them.</summary>
+    /// <summary>Tokens are compared by their hashes, so that timing a comparison reveals nothing about them.</summary>
     public static string Hash(string token) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
 
     public Access OfCertificate(X509Certificate2? trusted) => _adminNames.Match(trusted) ? Access.Administration
         : _dataNames.Match(trusted) ? Access.Data : Everybody;
 
-    /// <summary>A token that has got into both files gives the lesser access.</summary>
+    /// <summary>A token that is in both files gives only access to data.</summary>
     public Access OfToken(string? hash) => hash is null ? Access.None
         : _dataTokens.Value.Contains(hash) ? Access.Data
         : _adminTokens.Value.Contains(hash) ? Access.Administration : Access.None;
@@ -65,7 +65,7 @@ internal sealed class AccessRules
         _dataTokens.Refresh(logger);
     }
 
-    /// <summary>An empty file is a mistake at the start. Later it withdraws the last token.</summary>
+    /// <summary>An empty file is refused at the start. Emptying the file later revokes all its tokens.</summary>
     private static Reloaded<HashSet<string>> LoadHashes(SettingSource source)
     {
         TokenList.Parse(source, source.Read());

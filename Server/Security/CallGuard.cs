@@ -120,7 +120,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         if (_dataCalls.Contains(type)) return null;
         if (!_batchChecks.TryGetValue(type, out Func<IInvokable, string?>? check))
         {
-            if (type.IsAbstract || !type.IsAssignableTo(typeof(IInvokable))) return "a message that is no call";
+            if (type.IsAbstract || !type.IsAssignableTo(typeof(IInvokable))) return "a message that is not a call";
             var call = (IInvokable)RuntimeHelpers.GetUninitializedObject(type);
             (Type contract, string method) = (call.GetInterfaceType(), call.GetMethodName());
             if (CallRules.IsData(contract, method))

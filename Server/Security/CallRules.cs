@@ -36,8 +36,8 @@ internal static class CallRules
         };
     }
 
-    /// <summary>For a method that takes batches, a function that names what needs an administrator in a call's
-    /// arguments. Null for all other methods.</summary>
+    /// <summary>Returns the check for a method that takes batches; null for other methods. The check names the part of
+    /// a call's arguments that needs an administrator.</summary>
     public static Func<IInvokable, string?>? FindBatchCheck(Type contract, string method) => method switch
     {
         nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => NamePrivileged(

@@ -15,7 +15,7 @@ internal sealed class GatewayCaller(AccessRules rules, EndPoint? address, TlsHan
     /// <summary>Changes when the caller's token is added to a file or removed from it.</summary>
     public Access Access => (Access)Math.Max((int)_certified, (int)rules.OfToken(_hash));
 
-    /// <summary>What the caller has shown, without the token itself.</summary>
+    /// <summary>Describes the caller's certificate and token, without revealing the token.</summary>
     public string Credentials => (tls is null ? "" : $"{tls.Caller} and ") + rules.OfToken(_hash) switch
     {
         Access.Administration => "an administrator's token",

@@ -55,7 +55,7 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
         return Serialization.Codecs.FieldHeaderCodec.ReadFieldHeader(ref reader).FieldType;
     }
 
-    /// <summary>Makes the response with which this request fails at its sender.</summary>
+    /// <summary>Builds the response that reports a failure to the sender of this request.</summary>
     public byte[] Fail(Exception failure, Serializer serializer)
     {
         using SerializerSession session = serializer.SessionPool.GetSession();

@@ -6,8 +6,8 @@ using Orleans.Serialization.Session;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>What an Orleans client sends before its messages: a length in four little-endian bytes, and an object with
-/// the id that the client has chosen.</summary>
+/// <summary>The bytes that an Orleans client sends before its messages: a length in four little-endian bytes, and an
+/// object with the id that the client has chosen.</summary>
 internal readonly record struct OrleansPreamble(ReadOnlySequence<byte> Bytes, GrainId Client)
 {
     private const int MaxBytes = 1024;
@@ -16,7 +16,7 @@ internal readonly record struct OrleansPreamble(ReadOnlySequence<byte> Bytes, Gr
     public static Type Type { get; } =
         Type.GetType("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", throwOnError: true)!;
 
-    /// <summary>Null if it has not fully arrived.</summary>
+    /// <summary>Reads the preamble; null if it has not fully arrived.</summary>
     /// <exception cref="InvalidDataException">It is too long, or its id is not a random one.</exception>
     public static OrleansPreamble? Find(ReadOnlySequence<byte> bytes, Serializer serializer)
     {

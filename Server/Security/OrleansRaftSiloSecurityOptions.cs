@@ -8,7 +8,8 @@ namespace Orleans.Hosting;
 /// everything. All silos of a cluster need the same rules.</summary>
 public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
 {
-    /// <summary>The keys in the configuration. A silo may share it with clients, so theirs are among them.</summary>
+    /// <summary>The valid configuration keys. They include a client's keys, because a silo may share its configuration
+    /// with clients.</summary>
     internal static readonly string[] Keys =
         [.. typeof(OrleansRaftSiloSecurityOptions).GetProperties().Select(key => key.Name), "Token", "TokenFile"];
 

@@ -27,12 +27,13 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
             options.ConfigureSiloInboundConnection(builder => RequireTls(builder, tls, TlsPeer.Silo, "silo"));
             options.ConfigureGatewayInboundConnection(builder => RequireTls(builder, tls, tls.Clients, Gateway));
         }
-        // A silo without rules accepts tokens too, so that clients can get theirs first.
+        // A silo without access rules accepts tokens too, so that clients can be given tokens before the rules are
+        // switched on.
         options.ConfigureGatewayInboundConnection(builder =>
             builder.Use(next => connection => AdmitAsync(connection, next)));
     }
 
-    /// <summary>A probe connects and sends nothing. It fails at the first read here, and is no refusal.</summary>
+    /// <summary>A probe connects and sends nothing. It fails at the first read, and is not logged as refused.</summary>
     private void RequireTls(IConnectionBuilder builder, ClusterTls tls, TlsPeer expected, string port) =>
         builder.Use(next => async connection =>
         {
@@ -70,7 +71,8 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
         return await GatewayGreeting.ReadAsync(connection.Transport.Input, limit);
     }
 
-    /// <summary>Tells the client why, and lets it close the connection. Closing first could discard the text.</summary>
+    /// <summary>Tells the client why it is refused, and waits for it to close the connection. Closing first could
+    /// discard the text.</summary>
     private static async Task RefuseAsync(ConnectionContext connection, string why)
     {
         await GatewayGreeting.WriteAsync(connection.Transport.Output, why);

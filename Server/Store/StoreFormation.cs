@@ -17,8 +17,8 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
     /// <summary>Whether the start goes on without the store, so that an operator can reach the gateway.</summary>
     public bool IsRecovering => folder.HasStore && options.Value.Recovering;
 
-    /// <summary>Must be called after the silo has written its row and has reached all active silos. Of two silos that
-    /// start together, at least one then sees the other.</summary>
+    /// <summary>Must be called after the silo has written its row and has reached all active silos. If two silos start
+    /// together, at least one of them then sees the other.</summary>
     public async Task PlanAsync(OrleansRaftOptions store)
     {
         ClusterMember[] members = [.. membership.CurrentSnapshot.Members.Values];

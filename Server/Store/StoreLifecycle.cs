@@ -7,8 +7,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Runs the store around the application. It serves before Orleans starts reminders, startup tasks and the gateway. It
-/// stops after the last grain has been deactivated.
+/// Starts the store before the application and stops it afterwards. The store serves before Orleans starts reminders,
+/// startup tasks and the gateway. It stops after the last grain has been deactivated.
 /// </summary>
 internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider services, ILogger<StoreLifecycle> logger)
     : ILifecycleParticipant<ISiloLifecycle>
