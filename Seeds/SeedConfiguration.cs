@@ -13,8 +13,8 @@ internal static class SeedConfiguration
         if (cluster.ClusterId == ClusterOptions.DefaultClusterId) cluster.ClusterId = "orleans-raft";
     }
 
-    /// <summary>A setting that is a text with commas or a JSON array, as a text with commas; null if it is not
-    /// set.</summary>
+    /// <summary>Reads a comma-separated text or a JSON array, and returns it comma-separated; null if the setting is
+    /// not set.</summary>
     public static string? ReadList(this IConfigurationSection setting) =>
         setting.Value ?? (setting.Exists() ? string.Join(',', setting.GetChildren().Select(item => item.Value)) : null);
 }

@@ -3,9 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>
-/// A silo's way to the seeds' group, and its part in the group if it is a seed.
-/// </summary>
+/// <summary>Connects a silo to the seeds' group. If the silo is a seed, this also runs its node.</summary>
 /// <remarks>
 /// Invariant: a new group forms only if every seed on the list answers and none is a member of a group. So seeds with
 /// empty directories never form a second cluster beside one whose seeds are merely down.
@@ -39,7 +37,7 @@ internal sealed class SeedGroup : IAsyncDisposable
 
     public SeedLinks Links { get; }
 
-    /// <summary>The group's keys.</summary>
+    /// <summary>The client that reads and writes the group's keys.</summary>
     public KvClient Store { get; }
 
     /// <summary>Why this seed cannot work again until it is restarted; null if it works or is not a seed.</summary>
@@ -48,8 +46,8 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
 
-    /// <summary>Whether this silo cannot go on until more seeds are started. A seed that is merely silent may be
-    /// running, with the fault on this side.</summary>
+    /// <summary>Whether this silo cannot go on until more seeds are started. A seed that is merely silent does not
+    /// count as absent: it may be running while the fault is on this side.</summary>
     public bool NeedsAbsentSeeds => (Links.Holders.Count == 0 || !HasHeardEnough)
         && Links.Listed.Any(link => link.IsAbsent) && Links.Listed.All(link => link.IsAbsent
             || (link.Contact is { } seed && Links.WhyForeign(seed.Hello) is null));
@@ -58,8 +56,8 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// too.</summary>
     private bool HasHeardEnough => _node?.Record?.Members.Count != 1 || Links.Listed.All(l => l.Contact is not null);
 
-    /// <summary>The silos that formed the group, if this one was among them with its present directory; else
-    /// null.</summary>
+    /// <summary>The silos that formed the group; null unless this silo was one of them and still has the same
+    /// directory.</summary>
     public IReadOnlyList<string>? Founders =>
         _node?.Record is { } record && record.Nodes.Any(node => node.Name.Value == _node.Name)
             ? [.. record.Nodes.Select(node => SeedNames.SiloOf(node.Name.Value))]
@@ -116,7 +114,7 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (_node is not null) await _node.DisposeAsync();
     }
 
-    /// <summary>The nodes with which this one starts; null if it must not start yet.</summary>
+    /// <summary>Chooses the nodes that this seed's node is opened with; null if it must not open yet.</summary>
     private string[]? ChooseNodes(SeedNode node)
     {
         if (node.Record is not null) return [];

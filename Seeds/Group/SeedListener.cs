@@ -114,7 +114,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
     private static async Task RequireTlsAsync(Socket socket, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
-        // A probe connects and sends nothing. That is no refusal.
+        // A probe connects and sends nothing. It is not logged as refused.
         if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
             throw new EndOfStreamException();
         if (!TlsHandshake.Begins(first)) throw new AuthenticationException(TlsHandshake.NoTls);
@@ -124,8 +124,8 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         || (message.Kind == SeedMessageKind.Request
             && SeedCodec.DecodeRequest(message.Body).Kind == RequestKind.LinearizableRead);
 
-    /// <returns>Whether the caller is of this cluster. A caller that is not gets the answer too, so that it can say
-    /// what is wrong.</returns>
+    /// <returns>Whether the caller belongs to this cluster. A caller from another cluster is answered too, so that it
+    /// can report what is wrong.</returns>
     private async Task<bool> GreetAsync(SeedStream stream, SeedMessage message, bool isSilo)
     {
         SeedHello hello = SeedHello.Decode(message.Body);

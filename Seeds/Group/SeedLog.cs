@@ -5,7 +5,7 @@ namespace Orleans.Raft.Seeds;
 internal static partial class SeedLog
 {
     [LoggerMessage(150, LogLevel.Warning, "This silo, which is {Role}, waits for the seeds. A new cluster or one that "
-        + "had a single seed needs all of them, any other a majority. {Seeds}")]
+        + "had a single seed needs all of them. Any other cluster needs a majority. {Seeds}")]
     public static partial void Waiting(ILogger logger, string role, string seeds);
 
     [LoggerMessage(151, LogLevel.Critical, "This silo has stopped working as a seed: {Why}")]

@@ -8,7 +8,8 @@ namespace Orleans.Raft.Seeds;
 /// </summary>
 internal static class SeedNames
 {
-    /// <summary>The node in a directory, or a new one. An unused folder of a silo since renamed is removed.</summary>
+    /// <summary>Returns the name of the node in a directory, or a new name. If the silo was renamed and its old folder
+    /// is empty, that folder is removed.</summary>
     public static string Choose(string directory, string silo)
     {
         if (Find(directory) is { } node)

@@ -155,8 +155,8 @@ internal sealed class SeedNode : IAsyncDisposable
             },
         },
         LogSegmentBytes = LogBytes,
-        // The table is tiny, and silos must be able to start and stop while a disk is nearly full.
-        // Digests are not compared: a replica that differs would end this seed before it is filled again.
+        // The table is tiny, and silos must be able to start and stop while a disk is nearly full. Digests are not
+        // compared, because a differing replica would stop this seed before it could be refilled.
         Replica = new() { SnapshotLogBytes = LogBytes, GuardsSpace = false, CheckInterval = TimeSpan.Zero },
         Time = StoreClock.Instance,
         Scheduler = TaskScheduler.Default,

@@ -14,7 +14,7 @@ internal sealed record HostAddress(string Host, int Port)
     /// <summary>The port of a seed that is written without one.</summary>
     public const int SeedPort = 11110;
 
-    /// <summary>Reads a list with commas.</summary>
+    /// <summary>Parses a comma-separated list.</summary>
     /// <exception cref="ArgumentException">A host or a port is invalid; the message names it.</exception>
     public static HostAddress[] ParseGateways(string list) => ParseList(list, "gateway", GatewayPort);
 

@@ -3,13 +3,13 @@ using System.Text.Json.Serialization;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>What the two ends of a connection tell each other, at its start and then once a second.</summary>
+/// <summary>The message that the ends of a connection exchange at its start, and then once a second.</summary>
 /// <param name="ClusterId">The name of the Orleans cluster.</param>
-/// <param name="Group">Identifies the seeds' group that the sender is a member of; null if it is no member.</param>
+/// <param name="Group">The id of the seeds' group that the sender belongs to; null if it is not a member.</param>
 /// <param name="Node">The sender's name in the group; null if the sender is not a seed.</param>
 /// <param name="Members">The nodes that the group has admitted.</param>
 /// <param name="HoldsTable">Whether the sender has a replica that votes and knows a leader.</param>
-/// <param name="Addresses">Where the sender is, and the seeds that it reaches, by node.</param>
+/// <param name="Addresses">The addresses of the sender and of the seeds that it reaches, by node name.</param>
 internal sealed record SeedHello(string ClusterId, Guid? Group, string? Node, string[] Members, bool HoldsTable,
     Dictionary<string, string> Addresses)
 {

@@ -98,7 +98,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
             {
                 HostAddress address = HostAddress.Parse(hello.Addresses[node])!;
                 if (Listed.Any(link => link.Address == address)) continue;
-                // If another seed answers at the node's old address now, that connection must make way.
+                // If another seed now answers at the node's old address, close that connection to use the new one.
                 if (_learned.TryGetValue(node, out SeedLink? known))
                 {
                     known.Address = address;

@@ -20,7 +20,7 @@ internal sealed class CertificateNames
 
     public bool IsSet => _patterns.Length > 0;
 
-    /// <summary>The names of a certificate that may not be trusted, made safe for a log.</summary>
+    /// <summary>The names in a possibly untrusted certificate, made safe for a log.</summary>
     public static string Describe(X509Certificate2 certificate)
     {
         IEnumerable<char> names = string.Join(", ", Of(certificate).Distinct()).Take(MaxShownLength);

@@ -33,7 +33,7 @@ internal sealed class ClusterTls
         });
     }
 
-    /// <summary>What a silo asks of callers on the ports that clients use.</summary>
+    /// <summary>Which callers a silo accepts on the ports that clients use.</summary>
     public TlsPeer Clients { get; init; } = TlsPeer.Certified;
 
     /// <summary>When this process's certificate expires; null if it has none.</summary>
@@ -41,7 +41,7 @@ internal sealed class ClusterTls
 
     public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value, expected);
 
-    /// <summary>Takes up changed files, and warns in the last tenth of the certificate's life.</summary>
+    /// <summary>Reloads changed files, and warns in the last tenth of the certificate's lifetime.</summary>
     public void Refresh(ILogger logger)
     {
         _certificates.Refresh(logger);

@@ -6,9 +6,9 @@ using System.Text;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// A text that may come first on a gateway's connection: from the client its token, from the gateway why it refuses the
-/// client. It is a mark of four bytes, the length in two little-endian bytes, and UTF-8. Orleans' own first four bytes
-/// are a small length, so the two cannot be confused.
+/// An optional text at the start of a gateway's connection. A client sends its token in it, and a gateway sends why it
+/// refuses the client. The format is a mark of four bytes, the length in two little-endian bytes, and UTF-8. Orleans'
+/// own first four bytes are a small length, so the two cannot be confused.
 /// </summary>
 /// <remarks>Without TLS, both first exchange an empty text. So a client that lacks its TLS settings by mistake is
 /// refused before it has sent its token.</remarks>

@@ -43,7 +43,8 @@ public abstract class OrleansRaftTlsOptions
         TlsSiloNames = section.GetSection(nameof(TlsSiloNames)).ReadList();
     }
 
-    /// <summary>A JSON array or object has no text. Taking it for "not set" would switch a protection off.</summary>
+    /// <summary>Refuses a JSON array or object. It has no text, and treating it as "not set" would switch a protection
+    /// off.</summary>
     private protected static string? ReadText(IConfigurationSection section, string key) =>
         section.GetSection(key).GetChildren().Any()
             ? throw new SecuritySettingException(key, "must be one text, not a list")

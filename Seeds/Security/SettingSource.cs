@@ -18,7 +18,8 @@ internal sealed class SettingSource
 
     public static SettingSource OfFile(string key, string? path) => new(key, path, null);
 
-    /// <summary>A secret that is given either as <paramref name="key"/> or, with "File" appended, as a path.</summary>
+    /// <summary>A secret that is given either as text in the setting <paramref name="key"/>, or as a path in the
+    /// setting of that name with "File" appended.</summary>
     public static SettingSource OfSecret(string key, string? text, string? path) =>
         path is null ? new(key, null, text)
         : text is null ? OfFile($"{key}File", path)

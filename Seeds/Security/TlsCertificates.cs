@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>The certificates of a process at one moment, and whom it trusts by them. They are not disposed of when new
-/// ones replace them, because handshakes may still use them.</summary>
+/// <summary>A process's own certificate and the roots and names that it trusts, as loaded at one moment. The
+/// certificates are not disposed of when new ones replace them, because handshakes may still use them.</summary>
 /// <param name="Own">Null for a client without a certificate.</param>
 internal sealed record TlsCertificates(
     SslStreamCertificateContext? Own, X509Certificate2Collection Roots, CertificateNames SiloNames)

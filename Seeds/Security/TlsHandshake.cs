@@ -12,7 +12,7 @@ internal enum TlsPeer
     /// <summary>Any holder of a trusted certificate.</summary>
     Certified,
 
-    /// <summary>It needs no certificate, but one that it shows must be trusted.</summary>
+    /// <summary>Any caller. If it shows a certificate, that certificate must be trusted.</summary>
     Anybody,
 }
 

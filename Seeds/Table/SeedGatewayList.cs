@@ -31,8 +31,8 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <exception cref="ConnectionFailedException">The cluster is not up. On this exception a client that starts tries
-    /// again, and one that runs keeps the gateways it has.</exception>
+    /// <exception cref="ConnectionFailedException">The cluster is not up. After this exception a starting client tries
+    /// again, and a running client keeps the gateways it has.</exception>
     public async Task<IList<Uri>> GetGateways()
     {
         MembershipTableData table;

@@ -6,9 +6,9 @@ namespace Orleans.Raft.Seeds;
 
 /// <summary>Orleans' membership table in the seeds' group.</summary>
 /// <remarks>
-/// The key <c>version</c> holds the table's version, and its version in the store is the table's etag. Every insert and
-/// update is a transaction that requires and rewrites it. A silo has its row under <c>silos/ADDRESS/row</c>. Its
-/// heartbeat is under <c>silos/ADDRESS/alive</c>, so that it never conflicts with a vote.
+/// The value of the key <c>version</c> is the table's version. The store's own version of that key is the table's etag.
+/// Every insert and update is a transaction that checks and rewrites that key. A silo has its row under
+/// <c>silos/ADDRESS/row</c>. Its heartbeat is under <c>silos/ADDRESS/alive</c>, so that it never conflicts with a vote.
 /// </remarks>
 /// <param name="firstVersion">The version of a new table. A table with a lower one is raised to it.</param>
 internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluster, int firstVersion = 0)
@@ -64,7 +64,7 @@ internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluste
     {
         if (!long.TryParse(table.VersionEtag, NumberStyles.None, CultureInfo.InvariantCulture, out long etag))
             return false;
-        // Only one write succeeds with an etag of the table, so that etag is unique as the row's.
+        // Only one write can succeed for each etag of the table, so that etag also serves as a unique etag of the row.
         StoreTransaction write = store.Transaction()
             .RequireVersion(VersionKey, etag).RequireVersion(RowKey(entry.SiloAddress), rowVersion)
             .Put(VersionKey, Format(table.Version))
