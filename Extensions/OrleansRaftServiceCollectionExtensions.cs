@@ -28,7 +28,7 @@ public static class OrleansRaftServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Registers an <see cref="IDistributedLockProvider"/> whose locks end with their holder. Inject it as
+    /// Registers an <see cref="IDistributedLockProvider"/> whose locks expire when their holder dies. Inject it as
     /// <see cref="RaftLockProvider"/> for fencing tokens and leader election.
     /// </summary>
     public static IServiceCollection AddOrleansRaftDistributedLocks(

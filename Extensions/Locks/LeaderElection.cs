@@ -36,7 +36,7 @@ public sealed class LeaderElection
             }
             catch (OperationCanceledException) when (handle.HandleLostToken.IsCancellationRequested)
             {
-                // The work stopped as asked, and the candidate stands again.
+                // The leadership was lost and the work has stopped. The candidate waits to be elected again.
             }
         }
     }

@@ -5,7 +5,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>What all locks of one provider share.</summary>
+/// <summary>The store and the settings that all locks of one provider share.</summary>
 internal sealed record LockContext(IKeyValueStore Store, TimeSpan LeaseTime, ILogger Logger);
 
 /// <summary>One caller's claim to a lock. It holds the lock while the row has its unique value.</summary>
@@ -14,7 +14,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
     /// <summary>The pause after the store failed to answer.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    // A holder gives up this early, because its clock may run slower than the store's.
+    // A holder relies on only this share of its lease, because its clock may be slower than the store's.
     private const double TrustedShare = 0.9;
 
     private readonly byte[] _value = Encoding.UTF8.GetBytes($"{Guid.NewGuid():N} {holder}");

@@ -12,7 +12,7 @@ internal sealed class ChunkStore(IKeyValueStore store)
     // Small enough that a chunk does not hold up the other writes of its group for long.
     private const int MaxChunkBytes = 512 << 10;
 
-    // More than the deletion of one chunk takes in a transaction.
+    // An upper bound on the bytes that deleting one chunk adds to a transaction.
     private const int DeletionBytes = 80;
 
     private static readonly TimeSpan LeaseTime = TimeSpan.FromMinutes(1);
@@ -87,7 +87,7 @@ internal sealed class ChunkStore(IKeyValueStore store)
     public async Task<ChunkSet?> FindAsync(byte[] owner, CancellationToken token) =>
         await store.GetAsync(owner, default, token) is { } row ? RecordHead.Decode(owner, row).Chunks : null;
 
-    /// <summary>Removes marked chunks that no record uses or can come to use.</summary>
+    /// <summary>Removes chunks that have a marker, and that no record uses now or can use later.</summary>
     public async Task DiscardAsync(ChunkSet chunks, CancellationToken token)
     {
         try
@@ -118,7 +118,7 @@ internal sealed class ChunkStore(IKeyValueStore store)
                 unreadable ??= failure;
             }
         }
-        // Reported last, so that one bad row does not keep all other chunks.
+        // Thrown last, so that one bad row does not stop the removal of the other chunks.
         if (unreadable is not null) throw unreadable;
     }
 

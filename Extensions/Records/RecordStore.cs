@@ -53,7 +53,7 @@ internal sealed class RecordStore(IKeyValueStore store)
     }
 
     /// <summary>Removes a record's value if the record still has the expected version.</summary>
-    /// <param name="delete">False: an empty row stays, so that the record keeps a version.</param>
+    /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
     public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token) =>
         ReplaceHeadAsync(key, delete ? null : RecordHead.Cleared(), chunks: null, expected, token);
 
@@ -126,7 +126,7 @@ internal sealed class RecordStore(IKeyValueStore store)
         }
         catch (UnavailableException)
         {
-            // This exception says that nothing was changed, which would be wrong for the write.
+            // Do not pass this exception on. It means that nothing was changed, but the write may have been applied.
             return null;
         }
     }
