@@ -16,8 +16,8 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
     private static bool IsOnTerminal => !Console.IsInputRedirected && !Console.IsOutputRedirected;
 
     /// <summary>
-    /// Serves standard input: with prompt, history and colours if it and standard output are terminals, else line by
-    /// line.
+    /// Runs commands from standard input. If input and output are both terminals, it offers a prompt, history and
+    /// colours. Otherwise it reads line by line.
     /// </summary>
     /// <returns>The exit code: 0, or 1 if any command failed.</returns>
     public async Task<int> RunAsync(CancellationToken cancellationToken = default)
@@ -57,8 +57,8 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         return runner.ExitCode;
     }
 
-    /// <summary>Serves a person at the console until <c>exit</c> or Ctrl-D; Ctrl-C stops the running command
-    /// only.</summary>
+    /// <summary>Runs an interactive session until <c>exit</c> or Ctrl-D. Ctrl-C stops only the running
+    /// command.</summary>
     /// <returns>The exit code: 0, or 1 if any command failed.</returns>
     public async Task<int> RunInteractiveAsync(CancellationToken cancellationToken = default)
     {
@@ -93,8 +93,8 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         return runner.ExitCode;
     }
 
-    /// <summary>Reads program arguments, and points out escapes in them: arguments often hold JSON or paths of Windows,
-    /// whose backslashes were not meant for the shell.</summary>
+    /// <summary>Reads program arguments, and warns of escapes in them. Arguments often hold JSON or Windows paths,
+    /// whose backslashes were not meant as escapes.</summary>
     private List<Word> ReadArguments(IReadOnlyList<string> arguments)
     {
         List<Word> words = [.. arguments.Select(Lexer.FromArgument)];
@@ -102,7 +102,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         {
             int at = arguments[index].IndexOf('\\', StringComparison.Ordinal);
             if (at < 0) continue;
-            // Not the argument itself: it may be a secret.
+            // Print only the escape, because the argument may be a secret.
             _options.Log.WriteLine($"Note: {arguments[index].Substring(at, 2)} in argument {index + 1} is taken as an "
                 + "escape. To keep a backslash, write two, or put the value from a file: put K --file FILE.");
         }

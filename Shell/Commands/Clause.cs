@@ -12,7 +12,7 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
     public const string IfVersion = "if-version";
 
     /// <summary>Divides all arguments of a command into clauses.</summary>
-    /// <param name="verbs">Those that the command has, two or more.</param>
+    /// <param name="verbs">The verbs that the command accepts, at least two.</param>
     /// <param name="example">A valid command, for messages.</param>
     /// <exception cref="ShellException">Another word stands where a verb must stand, or the last clause lacks a
     /// word.</exception>
@@ -25,7 +25,7 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
             if (Array.Find(verbs, known => Ascii.Equals(word.Bytes.Span, known)) is not { } verb)
             {
                 throw new ShellException("BadArgument", $"argument {index + 1} is {word.Quoted} where "
-                    + $"{string.Join(", ", verbs[..^1])} or {verbs[^1]} must stand; usage: {example}");
+                    + $"{string.Join(", ", verbs[..^1])} or {verbs[^1]} is expected; usage: {example}");
             }
             int length = verb == Delete ? 2 : 3;
             if (index + length > arguments.Count)

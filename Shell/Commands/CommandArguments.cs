@@ -97,7 +97,7 @@ internal sealed class CommandArguments
     }
 
     /// <summary>The keys between two arguments, or those that <c>--prefix</c> names; null if neither is given.</summary>
-    /// <exception cref="ShellException">There is one bound alone, or a prefix and bounds.</exception>
+    /// <exception cref="ShellException">Only one bound is given, or both a prefix and bounds.</exception>
     public KeyRange? Range(ShellCommand command)
     {
         if (Option("prefix") is { } prefix)

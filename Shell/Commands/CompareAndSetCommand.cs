@@ -26,6 +26,6 @@ internal sealed class CompareAndSetCommand : ShellCommand
         else context.Output.Mismatch(result.Current);
     }
 
-    // Not `? null :`, which would become an empty memory: null converts to it.
+    // `? null :` would not work here, because null converts implicitly to an empty memory.
     private static ReadOnlyMemory<byte>? ValueOf(Word word) => word.IsNil ? default(ReadOnlyMemory<byte>?) : word.Bytes;
 }

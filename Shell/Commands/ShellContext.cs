@@ -31,7 +31,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public INodeControl RequireNodes() => nodes ?? throw new ShellException("Unsupported",
         "nodes are silos here, and a silo joins by itself: start one with a name of its own");
 
-    /// <exception cref="ShellException">The store cannot ask single groups.</exception>
+    /// <exception cref="ShellException">The store cannot send requests to individual groups.</exception>
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",
         "this shell's store has no replicas to ask; use the kv tool or the embedded host");
 

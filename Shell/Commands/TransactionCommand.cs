@@ -54,5 +54,5 @@ internal sealed class TransactionCommand : ShellCommand
         long.TryParse(word.Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out long version)
             ? version
             : throw new ShellException("BadArgument",
-                $"{word.Quoted} is no version; write the number that stat prints, or 0 for a missing key");
+                $"{word.Quoted} is not a version; write the number that stat prints, or 0 for a missing key");
 }

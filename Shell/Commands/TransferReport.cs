@@ -17,7 +17,7 @@ internal static class TransferReport
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new ShellException("FileFailed",
-                $"after {title} began: {exception.Message}; see to the file and try again");
+                $"after {title} began: {exception.Message}; check the file and try again");
         }
         double seconds = context.Options.TimeProvider.GetElapsedTime(began).TotalSeconds;
         double rate = seconds > 0 ? rows / seconds : 0;

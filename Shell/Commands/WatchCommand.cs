@@ -39,7 +39,7 @@ internal sealed class WatchCommand : ShellCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // A watch without a limit ends like this.
+            // Cancellation is the normal end of a watch without a limit.
         }
     }
 

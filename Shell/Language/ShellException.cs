@@ -2,7 +2,7 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>A command that cannot be carried out; printed as <c>ERR code: message</c>.</summary>
 /// <param name="code">One stable word for scripts.</param>
-/// <param name="message">What, where, and what to do.</param>
+/// <param name="message">Says what went wrong, where, and what to do.</param>
 /// <param name="column">Where in the line the problem is; 0 if it concerns the whole line.</param>
 internal sealed class ShellException(string code, string message, int column = 0) : Exception(message)
 {

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>What the bench command is asked to do.</summary>
+/// <summary>The settings of one run of the bench command.</summary>
 /// <param name="Kind"><c>put</c>, <c>get</c> or <c>mixed</c>.</param>
 internal sealed record BenchPlan(string Kind, int Clients, TimeSpan Duration, TimeSpan WarmUp, int ValueBytes, int Keys,
     ulong Seed, ColumnFamily Family, Consistency Consistency, bool LoadsKeys);

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>What the bench command prints.</summary>
+/// <summary>Formats the output of the bench command.</summary>
 internal static class BenchReport
 {
     public static IEnumerable<string> Lines(BenchPlan plan, LoadResult result, GroupFinder groups, bool json) =>

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>How to load a store.</summary>
+/// <summary>The settings of a generated load.</summary>
 public sealed record LoadOptions
 {
     /// <summary>How many callers there are, each with one operation at a time. 1 to 4,096; default 64.</summary>
@@ -31,9 +31,9 @@ public sealed record LoadOptions
     }
 }
 
-/// <summary>What was measured.</summary>
-/// <param name="Operations">How many operations succeeded that began and ended within the measured time.</param>
-/// <param name="Errors">How many operations failed that began within the measured time.</param>
+/// <summary>The result of a load run.</summary>
+/// <param name="Operations">How many successful operations began and ended within the measured time.</param>
+/// <param name="Errors">How many failed operations began within the measured time.</param>
 /// <param name="Latency">The durations of all operations that succeeded and began within the measured time, even if
 /// they ended later.</param>
 /// <param name="OperationsPerClass"><paramref name="Operations"/> for each class.</param>

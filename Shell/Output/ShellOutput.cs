@@ -52,7 +52,7 @@ internal abstract class ShellOutput
         else Nil();
     }
 
-    /// <param name="found">What was found instead, in printable form.</param>
+    /// <param name="found">The state that was found instead, in printable form.</param>
     public void Mismatch(string found)
     {
         Emit(OutputStyle.Muted, "MISMATCH "u8);

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Shell;
 
-/// <summary>Asks a person for lines.</summary>
+/// <summary>Reads the lines that a user types.</summary>
 internal interface ILineSource
 {
     /// <summary>Waits for a line; null when there will be no more.</summary>

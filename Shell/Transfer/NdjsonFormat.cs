@@ -41,7 +41,7 @@ internal sealed class NdjsonFormat : ITransferFormat
         }
         catch (InvalidOperationException)
         {
-            // The reader's answer to text that cannot be UTF-8, such as half a surrogate pair.
+            // The reader throws this for text that has no UTF-8 form, such as half a surrogate pair.
             throw new BadLineException("a string is not valid text; use key_b64 or value_b64 for other bytes");
         }
     }

@@ -8,7 +8,7 @@ internal static class TransferFile
     {
         string path = word.ToText("the file name");
         if (path.Length > 0 && !path.Contains('\0')) return path;
-        throw new ShellException("BadArgument", $"{word.Quoted} is no file name; give the path of a file");
+        throw new ShellException("BadArgument", $"{word.Quoted} is not a file name; give the path of a file");
     }
 
     /// <summary>Opens a file to read it. If the path names a pipe, it waits for a writer.</summary>

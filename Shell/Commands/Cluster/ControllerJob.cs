@@ -2,16 +2,16 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>Asks the cluster for a change that it makes by itself, and watches it until it is done.</summary>
+/// <summary>Asks the cluster's controller for a change, and shows its progress until it is done.</summary>
 internal static class ControllerJob
 {
     /// <summary>Sends the request, shows the steps, and prints OK.</summary>
-    /// <param name="again">The command that goes on watching, or asks once more.</param>
+    /// <param name="again">The command that the user can type to resume watching or to repeat the request.</param>
     public static Task RunAsync(ShellContext context, AdministrationRequest request, string again,
         CancellationToken cancellationToken) => RunAsync(context, again, tell => context.Administration.CompleteAsync(
             request, context.Options.TimeProvider, tell, cancellationToken), cancellationToken);
 
-    /// <param name="again">The command that goes on watching, or asks once more.</param>
+    /// <param name="again">The command that the user can type to resume watching or to repeat the request.</param>
     /// <param name="work">Gets a function that shows a step.</param>
     public static async Task RunAsync(ShellContext context, string again, Func<Action<string>, Task> work,
         CancellationToken cancellationToken)

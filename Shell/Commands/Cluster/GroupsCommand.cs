@@ -48,7 +48,7 @@ internal sealed class GroupsCommand : ShellCommand
             || more is < 1 or > Most)
         {
             throw new ShellException("BadArgument",
-                $"{arguments[1].Quoted} is no number of groups; write one from 1 to {Most}");
+                $"{arguments[1].Quoted} is not a number of groups; write one from 1 to {Most}");
         }
         int from = (int)arguments.Integer("from", min: 1, max: Most, absent: 0);
         if (from == 0) from = (await context.AskAsync(new ListGroupsRequest(), cancellationToken)).Groups.Count;

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class RecoverCommand : ShellCommand
 {
-    /// <summary>Each request for the status may take another gateway.</summary>
+    /// <summary>The status is requested this often, because each request may go through a different gateway.</summary>
     private const int StatusRequests = 16;
 
     public override string Name => "recover";
@@ -52,7 +52,8 @@ internal sealed class RecoverCommand : ShellCommand
         context.Output.Ok();
     }
 
-    /// <summary>A node that is cut off takes all others for lost. This program may still reach them.</summary>
+    /// <summary>Checks that the nodes which the plan calls lost are not running. A node that is cut off believes that
+    /// all others are lost, but this program may still reach them.</summary>
     private static async Task RequireLostAsync(ShellContext context, RecoveryPlan plan, CancellationToken token)
     {
         ClusterStatus status;

@@ -7,8 +7,8 @@ namespace Orleans.Raft.Shell;
 /// <param name="silos">Silos that must be up, whether or not they hold replicas.</param>
 internal sealed class Wholeness(IReadOnlyList<string> silos)
 {
-    /// <summary>What each group had committed in the previous view. Under load a follower is always a little behind the
-    /// present view.</summary>
+    /// <summary>Each group's commit index in the previous view. Followers are compared with it, because under load they
+    /// are always a little behind the current view.</summary>
     private Dictionary<GroupId, LogIndex> _committed = [];
 
     /// <summary>Everything that is missing, in words; empty if the cluster is whole.</summary>

@@ -32,13 +32,13 @@ internal sealed class ExportTarget : IAsyncDisposable
         TransferFile.OpenAsync(path, () => Open(path), cancellationToken);
 
     /// <summary>Flushes the rows and, for an ordinary file, replaces the old file with the new one.</summary>
-    /// <param name="keepsMode">False: only its owner may read the file, whatever the old one allowed.</param>
+    /// <param name="keepsMode">If false, only the owner may read the new file, whatever the old one allowed.</param>
     public async Task CompleteAsync(bool keepsMode = true)
     {
         await Stream.FlushAsync();
         if (_temporary is null) return;
         await Stream.DisposeAsync();
-        // The flush of .NET ignores some errors; that of the store reports all.
+        // .NET's flush ignores some errors. The store's own flush reports all of them.
         await using var disk = new LocalDisk(Path.GetDirectoryName(_temporary)!);
         await using (IDiskFile file = await disk.OpenAsync(Path.GetFileName(_temporary), create: false))
             await file.FlushAsync();

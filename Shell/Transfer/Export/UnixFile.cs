@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>What .NET does not tell about a file: whether it is an ordinary file, and who owns it.</summary>
+/// <summary>Facts about a file that .NET does not expose: whether it is an ordinary file, and who owns it.</summary>
 /// <param name="IsOrdinary">Whether it is neither a directory, a pipe, a device nor a socket.</param>
 internal readonly partial record struct UnixFile(bool IsOrdinary, uint User, uint Group)
 {

@@ -38,7 +38,7 @@ internal sealed class CsvRowReader : IRowReader
 
     public long LineNumber => _parser.RawRow;
 
-    /// <summary>If a line is a header, the text that separates its columns.</summary>
+    /// <summary>The character that separates the columns of a header line; null if the line is not a header.</summary>
     public static char? DelimiterOf(ReadOnlySpan<byte> line)
     {
         string text = Encoding.UTF8.GetString(line).TrimEnd('\r');

@@ -62,14 +62,15 @@ internal sealed class Importer(
         }
     }
 
-    /// <summary>Spreadsheets write a header and quotes into tab-separated text, too. Both may also be data.</summary>
+    /// <summary>Warns if the first row has a spreadsheet's header or quotes. They are imported all the same, because
+    /// they may be data.</summary>
     private async Task NoteSpreadsheetAsync(TransferRow first)
     {
         bool isHeader = Ascii.EqualsIgnoreCase(first.Key.Span, "key"u8)
             && Ascii.EqualsIgnoreCase(first.Value.Span, "value"u8);
         if (isHeader || (IsQuoted(first.Key.Span) && IsQuoted(first.Value.Span)))
             await log.WriteLineAsync($"Note: the first line of '{path}' looks like a spreadsheet's. Its column names or "
-                + "quotes are stored as data; if they are none, import the file with --format csv.");
+                + "quotes are stored as data; if they are not data, import the file with --format csv.");
 
         static bool IsQuoted(ReadOnlySpan<byte> text) => text is [(byte)'"', .., (byte)'"'];
     }

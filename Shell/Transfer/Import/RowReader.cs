@@ -33,8 +33,8 @@ internal sealed class LineRowReader(Stream text, ITransferFormat format) : IRowR
 
     public void Dispose() => text.Dispose();
 
-    /// <summary>Whether a line holds only blanks, or only tabs: spreadsheets write an empty row as tabs. A tab after a
-    /// blank ends a key that is that blank.</summary>
+    /// <summary>Whether a line holds only blanks, or only tabs: spreadsheets write an empty row as tabs. A blank
+    /// followed by a tab is a row whose key is that blank.</summary>
     private static bool IsBlank(ReadOnlySpan<byte> line) =>
         !line.ContainsAnyExcept(" \r"u8) || !line.ContainsAnyExcept("\t\r"u8);
 }

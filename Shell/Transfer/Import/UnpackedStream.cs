@@ -4,7 +4,7 @@ using System.IO.Compression;
 namespace Orleans.Raft.Shell;
 
 /// <summary>The unpacked content of a gzip file. .NET does not notice that a file is cut short, so this class compares
-/// the length that the file's end states.</summary>
+/// the unpacked length with the length stored at the file's end.</summary>
 /// <param name="file">Stays open when this stream is disposed of.</param>
 internal sealed class UnpackedStream(FileStream file) : ReadOnlyStream
 {
