@@ -38,7 +38,7 @@ internal sealed class StartProfile : IDisposable
         return profile.TryInOwnFolder(profile.Replay) ? profile : null;
     }
 
-    /// <summary>Marks this run as typical, so that the next one learns from it.</summary>
+    /// <summary>Marks this run as typical, so that its recording may be saved for later runs.</summary>
     public void Keep() => _isKept = true;
 
     public void Dispose()

@@ -97,8 +97,8 @@ public static class StrictCommandLine
         },
     };
 
-    // This is not a validator, because the parser also calls validators for a text that is no number, and then they
-    // cannot read the value.
+    // Parses a number and checks its range. A validator cannot do this: the parser also calls validators when the text
+    // is not a number, and then they cannot read the value.
     private static T? Read<T>(ArgumentResult result, T least, T most)
         where T : struct, INumber<T>
     {
