@@ -21,7 +21,7 @@ internal sealed class SiloArguments
             if (Flags.Contains(key))
             {
                 var flag = new Option<bool>(name) { Description = description };
-                // False counts as well: it overrides the environment and the configuration file.
+                // An explicit false is passed on too, so that it overrides the environment and the configuration file.
                 _settings.Add((key, parsed => parsed.GetResult(flag) is not { Implicit: false } ? null
                     : parsed.GetValue(flag) ? "true" : "false"));
                 Root.Options.Add(flag);
@@ -59,7 +59,8 @@ internal sealed class SiloArguments
         if (parsed.GetValue(_verbose)) yield return new("Logging:LogLevel:Orleans.Raft", "Information");
     }
 
-    /// <summary>If the parser did not know the option, it would print the secret as an unknown argument.</summary>
+    /// <summary>Makes a hidden option that refuses a secret on the command line. Without it, the parser would print the
+    /// secret as an unknown argument.</summary>
     private static Option<string> RefuseSecret(string key)
     {
         var option = new Option<string>(SecuritySettingException.OptionOf(key)) { Hidden = true };

@@ -9,7 +9,7 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>The life of a silo's process, from checked settings to its exit code.</summary>
+/// <summary>Runs a silo with checked settings until it stops, and returns the exit code.</summary>
 internal sealed class SiloRun(SiloSettings settings, IConfiguration configuration)
 {
     public const int BadStart = 2;
@@ -108,7 +108,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             new IPEndPoint(endpoints.Advertised, settings.Network.SiloPort), TimeProvider.System,
             warning => Console.Error.WriteLine($"Warning: {warning}"));
         host.Services.GetRequiredService<SiloIdentity>().Offer(await entrance.EnterAsync(cancellationToken));
-        // If two silos of one name enter at the same moment, the table refuses the second one.
+        // If two silos with the same name enter at the same moment, the table refuses the second one.
         await await Task.WhenAny(host.StartAsync(cancellationToken), table.Refused);
     }
 

@@ -26,9 +26,9 @@ internal sealed class ClusterDatabase(string connectionString, IReadOnlyList<str
     /// must leave these working.</summary>
     public static IReadOnlyList<string> Steps { get; } = [ReadStep("orleans-1.sql")];
 
-    /// <summary>Better queries for the same tables. Silos work with and without them, so they do not count as a step:
-    /// a higher version would keep silos of 0.1.0 from starting. They are written after all steps, so change these
-    /// queries only there.</summary>
+    /// <summary>Improved queries for the same tables. Silos work with and without them, so they do not count as a step:
+    /// a higher version would keep silos of 0.1.0 from starting. They are applied after all steps, so change these
+    /// queries only in orleans-queries.sql.</summary>
     private static readonly string s_queryUpdates = ReadStep("orleans-queries.sql");
 
     private readonly IReadOnlyList<string> _steps = steps ?? Steps;
@@ -37,7 +37,7 @@ internal sealed class ClusterDatabase(string connectionString, IReadOnlyList<str
     public string Place { get; } = Describe(new NpgsqlConnectionStringBuilder(connectionString));
 
     /// <summary>Creates the schema, or brings it up to date, and checks it.</summary>
-    /// <returns>What was done, in words.</returns>
+    /// <returns>A sentence that says what was done.</returns>
     /// <exception cref="ClusterDatabaseException">The database cannot be reached or used; nothing was
     /// changed.</exception>
     public Task<string> PrepareAsync(CancellationToken cancellationToken) => GuardAsync(async () =>

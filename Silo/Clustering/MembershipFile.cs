@@ -8,7 +8,7 @@ internal sealed class MembershipFile
 {
     public int Version { get; set; }
 
-    /// <summary>Grows with every change; etags are its values.</summary>
+    /// <summary>A counter that grows with every change. Etags are taken from it.</summary>
     public long Changes { get; set; }
 
     public string VersionEtag { get; set; } = "0";
@@ -36,7 +36,7 @@ internal sealed class MembershipFile
 
     public MembershipTableData ReadRow(SiloAddress silo) => ToTable(Find(silo) is { } row ? [row] : []);
 
-    /// <returns>False, and nothing was changed, if the table has another version or has the silo already.</returns>
+    /// <returns>False if the table has another version or already has the silo. Nothing is changed then.</returns>
     public bool Insert(MembershipEntry entry, TableVersion version)
     {
         if (VersionEtag != version.VersionEtag || Find(entry.SiloAddress) is not null) return false;
@@ -45,8 +45,8 @@ internal sealed class MembershipFile
         return true;
     }
 
-    /// <returns>False, and nothing was changed, if the table or the row has another version, or there is no
-    /// row.</returns>
+    /// <returns>False if the row is missing, or the table or the row has another version. Nothing is changed
+    /// then.</returns>
     public bool Update(MembershipEntry entry, string etag, TableVersion version)
     {
         if (VersionEtag != version.VersionEtag || Find(entry.SiloAddress) is not { } row || row.Etag != etag) return false;
@@ -64,7 +64,7 @@ internal sealed class MembershipFile
         return true;
     }
 
-    /// <returns>Whether there was any such row.</returns>
+    /// <returns>Whether any row was removed.</returns>
     public bool RemoveDefunct(DateTimeOffset before) => Rows.RemoveAll(row => row.ToEntry().IsDefunct(before)) > 0;
 
     private string NextEtag() => (++Changes).ToString();

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>What a new cluster forms with, and whether this silo joins one that has formed.</summary>
+/// <summary>The nodes and groups of a new cluster, and whether this silo joins an existing one.</summary>
 internal sealed record FormationSettings
 {
     public required IReadOnlyList<NodeName> Nodes { get; init; }

@@ -15,7 +15,7 @@ internal sealed record NetworkSettings
 
     public required int GatewayPort { get; init; }
 
-    /// <summary>Null if nobody can ask for the silo's health.</summary>
+    /// <summary>The port for health probes; null if the silo answers none.</summary>
     public int? HealthPort { get; init; }
 
     public static NetworkSettings Read(SettingsReader reader)

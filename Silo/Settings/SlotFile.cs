@@ -7,7 +7,7 @@ namespace Orleans.Raft.Silo;
 /// <param name="Connection">A connection string for Npgsql.</param>
 /// <param name="Zone">All slots of one database should have the same zone, and each database a zone of its own, because
 /// the replicas of a group are spread over zones.</param>
-/// <param name="QuotaMiB">How much the slot may store before writes are refused; null: no limit.</param>
+/// <param name="QuotaMiB">How much the slot may store before writes are refused; null if there is no limit.</param>
 internal sealed record Slot(NodeName Name, string Connection, string Zone, int? QuotaMiB = null);
 
 /// <summary>
@@ -24,7 +24,7 @@ internal static class SlotFile
     };
 
     /// <summary>Reads the file; null if something is wrong with it.</summary>
-    /// <param name="problem">What is wrong. It never shows a connection string.</param>
+    /// <param name="problem">Says what is wrong. It never shows a connection string.</param>
     public static IReadOnlyList<Slot>? Read(string path, out string problem)
     {
         problem = path.Length == 0 ? "it is no path: it is empty"

@@ -3,7 +3,7 @@ namespace Orleans.Raft.Silo;
 /// <summary>Where a silo keeps its replicas.</summary>
 internal sealed record StorageSettings
 {
-    /// <summary>The directory in which each silo of this machine has a directory of its name.</summary>
+    /// <summary>The directory in which each silo of this machine has a subdirectory named after it.</summary>
     public required string Data { get; init; }
 
     /// <summary>The slots that silos share; null if this silo's replicas are in <see cref="Data"/>.</summary>
@@ -13,7 +13,7 @@ internal sealed record StorageSettings
 
     public required long SnapshotLogBytes { get; init; }
 
-    /// <summary>False acknowledges writes before they are on the disk.</summary>
+    /// <summary>If false, writes are acknowledged before they are on the disk.</summary>
     public bool FlushToDisk { get; init; } = true;
 
     public static StorageSettings Read(SettingsReader reader)

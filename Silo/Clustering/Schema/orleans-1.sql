@@ -1,5 +1,5 @@
--- What Orleans' ADO.NET providers for clustering and grain storage need. They know one name, the table of queries; what
--- those do is up to this file. A parameter (@...) is the providers'; columns of results go by name.
+-- The schema for Orleans' ADO.NET providers for clustering and grain storage. The providers know only the table of
+-- queries, which this file fills. They supply the parameters (@...), and read result columns by name.
 
 create table orleansquery
 (
@@ -7,7 +7,7 @@ create table orleansquery
     querytext text not null
 );
 
--- One row per cluster: each change of its silos raises the version, and only who knows the latest one may change them.
+-- One row per cluster. Each change to its silos must name the latest version, and raises it.
 create table orleans_raft_cluster
 (
     cluster_id text primary key,
@@ -73,7 +73,7 @@ from orleans_raft_cluster c left join orleans_raft_silo s
 where c.cluster_id = @DeploymentId
 $$),
 
--- Who waits for the cluster's row sees its new version, and changes nothing.
+-- A statement that had to wait for the lock on the cluster's row sees the new version, and changes nothing.
 ('InsertMembershipKey', $$
 with raised as
 (
@@ -117,13 +117,13 @@ changed as
 select exists (select from changed)
 $$),
 
--- To be alive is no change.
+-- A heartbeat does not raise the version.
 ('UpdateIAmAlivetimeKey', $$
 update orleans_raft_silo set alive = @IAmAliveTime
 where cluster_id = @DeploymentId and address = @Address and port = @Port and generation = @Generation
 $$),
 
--- 6: dead.
+-- Status 6 means dead.
 ('CleanupDefunctSiloEntriesKey', $$
 delete from orleans_raft_silo
 where cluster_id = @DeploymentId and status = 6 and alive < @IAmAliveTime and started < @IAmAliveTime
@@ -147,7 +147,7 @@ where service_id = @ServiceId and grain_type = @GrainTypeString and key_high = @
     and key_text = coalesce(@GrainIdExtensionString, '')
 $$),
 
--- No row of the result says that the version is another one.
+-- An empty result means that the stored version is not the expected one.
 ('WriteToStorageKey', $$
 with replaced as
 (

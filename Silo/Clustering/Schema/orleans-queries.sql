@@ -1,5 +1,6 @@
 -- Rows of silos that died while they joined or stopped are removed, too. A row is as old as the latest time in it: the
--- silo's start, its heartbeat, or a vote against it. Votes are written as "address,time" with | between them. 3: active.
+-- silo's start, its heartbeat, or a vote against it. Votes are written as "address,time" with | between them.
+-- Status 3 means active.
 
 update orleansquery set querytext = $$
 delete from orleans_raft_silo
