@@ -4,7 +4,7 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>What the command line of the <c>kv</c> tool asks for.</summary>
+/// <summary>The parsed command line of the <c>kv</c> tool.</summary>
 /// <param name="Database">The connection string of the database that lists the gateways; null to use
 /// <paramref name="Gateways"/>.</param>
 /// <param name="Command">A command of the shell and its arguments; empty for the shell itself.</param>
@@ -39,7 +39,7 @@ internal sealed class KvArguments
 
     public KvArguments()
     {
-        // The parser takes an unknown option for the command. Its value is not shown, because it may be a secret.
+        // The parser treats an unknown option as the command. Its value is not shown, because it may be a secret.
         _command.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: ['-', ..] unknown }, ..])
@@ -69,7 +69,7 @@ internal sealed class KvArguments
         return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
     }
 
-    /// <exception cref="ArgumentException">An option is wrong; the message says what is.</exception>
+    /// <exception cref="ArgumentException">An option is invalid; the message says why.</exception>
     public KvRequest Read(ParseResult parsed)
     {
         string clusterId = parsed.GetValue(_clusterId)!;

@@ -13,7 +13,7 @@ internal static class QuickStart
     }
 
     private static bool IsUnused(ServiceDescriptor service) =>
-        // It builds a serializer for every parameter of every grain method. Silos make the same check.
+        // This validator builds a serializer for every parameter of every grain method. Silos make the same check.
         service.ImplementationType == typeof(SerializerConfigurationValidator)
         // The types that only silos exchange. Their assembly comes with the package for --database.
         || (service.ServiceType == typeof(IConfigureOptions<TypeManifestOptions>)
