@@ -94,9 +94,8 @@ internal sealed class BenchOptions
                 && isValid(value) && value <= MaxSeconds ? value : null, $"{least} and at most {MaxSeconds}"),
     };
 
-    /// <summary>Reads the value of an option, or adds an error that says what it must be. This is not a validator,
-    /// because the parser also calls validators for a text that is no number, and then they cannot read the
-    /// value.</summary>
+    /// <summary>Reads the value of an option, or adds an error that says what it must be. A validator cannot do this:
+    /// the parser also calls validators when the text is not a number, and then they cannot read the value.</summary>
     private static T Read<T>(ArgumentResult result, Func<string, T?> read, string rule)
         where T : struct
     {

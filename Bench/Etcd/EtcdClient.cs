@@ -32,7 +32,7 @@ internal sealed class EtcdClient : IDisposable
     /// <summary>Connects, and asks every endpoint for its status.</summary>
     /// <param name="connections">How many connections to open to each endpoint that is used.</param>
     /// <param name="callers">How many callers there are. Each makes one call at a time.</param>
-    /// <exception cref="EtcdException">An endpoint is no etcd, or none of them is the leader.</exception>
+    /// <exception cref="EtcdException">An endpoint is not etcd, or none of them is the leader.</exception>
     /// <exception cref="HttpRequestException">An endpoint cannot be reached.</exception>
     public static async Task<EtcdClient> ConnectAsync(
         IReadOnlyList<string> endpoints, EtcdTarget target, int connections, int callers,

@@ -36,12 +36,12 @@ internal sealed class EtcdConnection : IDisposable
     public string Endpoint { get; }
 
     /// <summary>Makes the address of an endpoint.</summary>
-    /// <exception cref="BenchException">The text is no host and port.</exception>
+    /// <exception cref="BenchException">The text is not a host with a port.</exception>
     public static Uri AddressOf(string endpoint) =>
         Uri.TryCreate($"http://{endpoint}", UriKind.Absolute, out Uri? address) && address.UserInfo.Length == 0
             && address is { PathAndQuery: "/", Fragment: "" }
             ? address
-            : throw new BenchException($"--etcd: '{endpoint}' is no endpoint; write host:port, as in 127.0.0.1:2379.");
+            : throw new BenchException($"--etcd: '{endpoint}' is invalid; write host:port, as in 127.0.0.1:2379.");
 
     /// <summary>Calls <c>KV.Put</c>.</summary>
     /// <exception cref="EtcdException">etcd refused.</exception>
@@ -65,7 +65,7 @@ internal sealed class EtcdConnection : IDisposable
     private static SocketsHttpHandler CreateHandler() => new()
     {
         ConnectTimeout = s_connectTimeout,
-        EnableMultipleHttp2Connections = false, // Several connections are several instances, each with its share.
+        EnableMultipleHttp2Connections = false, // For more connections, callers create more instances.
         InitialHttp2StreamWindowSize = WindowBytes,
         ActivityHeadersPropagator = null,
         UseCookies = false,

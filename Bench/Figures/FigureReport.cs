@@ -30,8 +30,8 @@ internal sealed class FigureReport(FigureSet figures)
         AtLeast("core alone", $"3 replicas in memory, {CoreFigures.PayloadBytes}-byte entries by "
             + $"{CoreFigures.EntriesPerBatch}, one thread",
             figures.CorePerSecond, 1_000_000, "N0", "/s");
-        // The smallest object takes 24 bytes. If less is allocated for each entry, no object is allocated for it, and
-        // the rest belongs to the batch.
+        // The smallest object takes 24 bytes. A lower figure proves that no object is allocated per entry, only per
+        // batch.
         AtMost("core alone", "the same, allocated per entry beyond its payload and its slots in three logs "
             + $"({CoreResult.SlotBytes} bytes)",
             figures.CoreOtherBytesPerEntry, 23.9, "0.0", " bytes (no object)");

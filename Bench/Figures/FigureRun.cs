@@ -2,7 +2,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What to measure, and how.</summary>
+/// <summary>The parts to measure, and their settings.</summary>
 /// <param name="Etcd">The etcd to measure; null for none.</param>
 /// <param name="ShellCommand">The command that opens a shell on running silos; null to measure no silos.</param>
 /// <param name="Plan">The plan of every load, without the number of clients.</param>

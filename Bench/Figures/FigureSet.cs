@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>All measurements that the figures are made of. What was not measured is empty.</summary>
+/// <summary>All measurements behind the figures. A part that was not measured has empty samples.</summary>
 internal sealed class FigureSet
 {
     private readonly SortedDictionary<(string Host, LoadKind Kind, int Clients), LoadSamples> _loads = [];

@@ -8,7 +8,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What one run of grain state writes showed.</summary>
+/// <summary>The result of one run of grain state writes.</summary>
 internal sealed record GrainStateRun(double PerSecond, double P50Milliseconds, double P99Milliseconds);
 
 /// <summary>A PostgreSQL server, three silo processes and a client. All are removed when this is disposed.</summary>
@@ -42,7 +42,8 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
     }
 
     /// <summary>Lets each caller write the state of its own grain. Any failed write ends the benchmark.</summary>
-    /// <param name="fromClient">True: each write is a call from the client. False: grains write in a loop.</param>
+    /// <param name="fromClient">If true, each write is a call from the client. Otherwise grains write in a
+    /// loop.</param>
     public async Task<GrainStateRun> RunAsync(
         string storage, bool fromClient, TimeSpan duration, CancellationToken cancellationToken)
     {
@@ -87,7 +88,8 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
                 + "Its user must be able to enter that directory; --data names another.");
         }
         using var schema = new StreamReader(typeof(GrainStateLoad).Assembly.GetManifestResourceStream("orleans.sql")!);
-        // Room in each page lets an update leave the index alone. The table is so small that the planner would scan it.
+        // Free space in each page lets an update leave the index alone. Sequential scans are off, because the planner
+        // would choose them for so small a table.
         await _server.ExecuteAsync(await schema.ReadToEndAsync(),
             "alter table orleans_raft_grain_state set (fillfactor = 20)",
             "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");

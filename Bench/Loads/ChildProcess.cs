@@ -42,7 +42,7 @@ internal static class ChildProcess
     public static string Quote(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>Runs a program to its end and kills it if it takes too long.</summary>
-    /// <param name="input">What the program reads from standard input.</param>
+    /// <param name="input">The program's standard input.</param>
     /// <exception cref="BenchException">The program cannot be started, fails, or takes too long. The message ends with
     /// the last lines that it wrote.</exception>
     public static async Task<ChildResult> RunAsync(

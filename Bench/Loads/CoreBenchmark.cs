@@ -4,13 +4,13 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What the consensus core costs without storage and network.</summary>
+/// <summary>The cost of the consensus core without storage and network.</summary>
 /// <param name="BytesPerEntry">How many bytes all three replicas together allocate for each committed entry, without
 /// its payload.</param>
 internal sealed record CoreResult(double CommittedPerSecond, double BytesPerEntry)
 {
-    /// <summary>The bytes that one entry takes in the arrays of the replicas' logs. Keeping it cannot take
-    /// less.</summary>
+    /// <summary>The bytes that one entry takes in the arrays of the replicas' logs. This is the minimum for keeping an
+    /// entry.</summary>
     public static readonly int SlotBytes = CoreBenchmark.Replicas * Unsafe.SizeOf<LogEntry>();
 
     /// <summary>How many bytes are allocated for each entry beyond its payload and its places in the logs.</summary>

@@ -15,7 +15,7 @@ internal sealed class EmbeddedLoad : IAsyncDisposable
 
     private const int FillCallers = 1024;
 
-    /// <summary>On a busy machine a call is slow, which is measured; it does not fail.</summary>
+    /// <summary>The timeout is long, so that a slow call on a busy machine is measured instead of failing.</summary>
     private static readonly KvClientOptions s_client = new() { Timeout = TimeSpan.FromMinutes(1) };
 
     private readonly EmbeddedCluster _cluster;

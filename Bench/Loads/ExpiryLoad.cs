@@ -4,22 +4,22 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What happened while many rows expired.</summary>
+/// <summary>The measurements that were taken while many rows expired.</summary>
 /// <param name="Before">Puts of other keys while all rows were still there.</param>
 /// <param name="During">The same puts while the rows expired.</param>
 /// <param name="LateMilliseconds">For a sample of rows, the time from the deadline until a read found none.</param>
 /// <param name="Left">How many rows a scan found one second after the last deadline.</param>
 internal sealed record ExpiryResult(Measurement Before, Measurement During, Samples LateMilliseconds, int Left);
 
-/// <summary>Writes rows whose deadlines are spread evenly over a window, and measures their expiry. For one
-/// run.</summary>
+/// <summary>Writes rows whose deadlines are spread evenly over a window, and measures their expiry. Use an instance for
+/// one run only.</summary>
 /// <param name="lead">The time from the start to the first deadline.</param>
 internal sealed class ExpiryLoad(MeasuredStore target, int rows, TimeSpan lead, TimeSpan window)
 {
     private const int FillCallers = 1024;
     private const int SampledRows = 101;
 
-    /// <summary>A family of their own lets a scan find these rows alone.</summary>
+    /// <summary>The rows have their own column family, so that a scan finds only them.</summary>
     private const ColumnFamily Family = ColumnFamily.Lock;
 
     private static readonly TimeSpan s_probePause = TimeSpan.FromMilliseconds(20);
@@ -56,7 +56,7 @@ internal sealed class ExpiryLoad(MeasuredStore target, int rows, TimeSpan lead, 
 
     private TimeSpan DeadlineOf(int row) => lead + window * row / rows;
 
-    /// <summary>The present time, if a load still fits before the first deadline.</summary>
+    /// <summary>Returns the elapsed time. Throws if the load no longer fits before the first deadline.</summary>
     private TimeSpan RequireTimeFor(LoadPlan plan) => _clock.Elapsed is var now && now + plan.WarmUp + plan.Duration < lead
         ? now
         : throw new BenchException($"{lead.TotalSeconds:0} s are too short to write the rows and to measure puts "
@@ -64,7 +64,7 @@ internal sealed class ExpiryLoad(MeasuredStore target, int rows, TimeSpan lead, 
 
     private async Task<double> ProbeAsync(int row, CancellationToken cancellation)
     {
-        // A row that goes too early gives a negative result.
+        // A row that expires too early gives a negative result.
         await WaitUntilAsync(DeadlineOf(row) - 2 * s_probePause, cancellation);
         while (await target.Store.GetAsync(LoadKeys.Key(row), new ReadOptions(Family), cancellation) is not null)
             await Task.Delay(s_probePause, cancellation);

@@ -7,7 +7,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What a cluster costs while nobody uses it.</summary>
+/// <summary>The cost of an idle cluster.</summary>
 /// <param name="CpuPercent">The processor time of all nodes, in percent of one core.</param>
 /// <param name="MessagesPerSecond">Messages between replicas on different nodes, of all groups.</param>
 internal sealed record IdleCost(double CpuPercent, double MessagesPerSecond);
@@ -16,7 +16,7 @@ internal sealed record IdleCost(double CpuPercent, double MessagesPerSecond);
 /// <param name="ResidentBytes">The resident memory of all idle nodes, after a full garbage collection.</param>
 /// <param name="HeapBytes">The live part of the managed heap at the same time.</param>
 /// <param name="WriteSeconds">The time until one write to each group, all sent at once, has been answered.</param>
-/// <param name="IdleAgain">What the idle cluster costs after those writes.</param>
+/// <param name="IdleAgain">The cost of the idle cluster after those writes.</param>
 internal sealed record GroupsResult(double ServingSeconds, IdleCost Idle, long ResidentBytes, long HeapBytes,
     double WriteSeconds, IdleCost IdleAgain);
 

@@ -6,7 +6,7 @@ using Orleans.Raft.Embedded;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What many keys cost an embedded cluster.</summary>
+/// <summary>The memory and time that an embedded cluster needs for many keys.</summary>
 /// <param name="FillSeconds">The time to write all keys durably.</param>
 /// <param name="ResidentBytes">The resident memory of all nodes after writing and a full garbage collection.</param>
 /// <param name="PeakBytes">The highest resident memory while writing.</param>
@@ -32,7 +32,7 @@ internal static class MemoryBenchmark
 
     private static readonly TimeSpan s_stepTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>What a child process prints.</summary>
+    /// <summary>The figures that a child process prints.</summary>
     private sealed record StepReport(double Seconds, long ResidentBytes, long PeakBytes);
 
     /// <exception cref="BenchException">A step failed.</exception>

@@ -27,7 +27,7 @@ internal static class TransactionLoad
             key => target.Store.Transaction().Put(key, value).Put(Opposite(key), value).CommitAsync(), cancellation);
     }
 
-    /// <summary>The key whose first byte is half of printable ASCII away.</summary>
+    /// <summary>The same key with its first byte shifted by half the range of printable ASCII.</summary>
     private static byte[] Opposite(byte[] key)
     {
         const int First = '!', Count = '~' - First + 1;

@@ -28,8 +28,9 @@ internal static class WatchLoad
         return delays;
     }
 
-    /// <summary>Measures puts while each watcher follows one of their keys.</summary>
-    /// <returns>Also how many changes the watchers got, and how often one fell behind and had to start again.</returns>
+    /// <summary>Measures puts while each watcher follows one of the written keys.</summary>
+    /// <returns>The measurement, how many changes the watchers got, and how often a watcher fell behind and had to
+    /// start again.</returns>
     public static async Task<(Measurement Puts, int Changes, int Restarts)> PutWatchedAsync(
         MeasuredStore target, LoadPlan plan, int watchers, CancellationToken cancellation)
     {

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>What a reader needs to know about the machine to compare figures.</summary>
+/// <summary>Describes the machine, so that a reader can compare figures.</summary>
 internal static class MachineFacts
 {
     public static string Describe(string directory) =>

@@ -5,7 +5,8 @@ namespace Orleans.Raft.Bench;
 /// <summary>The processor time that a process and its ended children have used so far.</summary>
 internal readonly record struct ProcessTimes(int ParentId, TimeSpan Own, TimeSpan EndedChildren)
 {
-    // Counted after the name, which may hold spaces. Each time is two fields: user mode, then kernel mode.
+    // Fields are counted after the process's name, which may hold spaces. A processor time takes two fields: user mode,
+    // then kernel mode.
     private const int ParentField = 1;
     private const int OwnField = 11;
     private const int ChildrenField = 13;

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>A new directory of its own, removed with all it holds when disposed.</summary>
+/// <summary>A new temporary directory. Disposing removes it with all its content.</summary>
 internal sealed class ScratchDirectory : IDisposable
 {
     private ScratchDirectory(string path) => Path = path;

@@ -25,7 +25,7 @@ internal sealed class ServerProcesses
         return listeners.Any(ids => ids.Length == 0) ? null : new([.. listeners.SelectMany(ids => ids)]);
     }
 
-    /// <summary>The processor time that they have used so far, in user and in kernel mode.</summary>
+    /// <summary>The processor time that the servers have used so far, in user and in kernel mode.</summary>
     public TimeSpan UsedTime()
     {
         TimeSpan sum = TimeSpan.Zero;

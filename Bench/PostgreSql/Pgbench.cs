@@ -14,7 +14,7 @@ internal enum PgbenchProtocol
     Prepared,
 }
 
-/// <summary>What pgbench measured.</summary>
+/// <summary>The result of a run of pgbench.</summary>
 internal sealed record PgbenchResult(double PerSecond, double MeanMilliseconds);
 
 /// <summary>Runs pgbench with upserts of single rows, in a database of its own.</summary>
@@ -69,7 +69,7 @@ internal sealed class Pgbench
         }
     }
 
-    /// <summary>A script for pgbench: the upsert of a key, chosen evenly.</summary>
+    /// <summary>A script for pgbench that upserts a uniformly random key.</summary>
     internal static string Script(LoadPlan plan) => string.Create(CultureInfo.InvariantCulture,
         $"""
         \set key random(0, {plan.Keys - 1})
@@ -81,10 +81,10 @@ internal sealed class Pgbench
     /// <exception cref="BenchException">The text has no figures.</exception>
     internal static PgbenchResult Parse(IReadOnlyList<string> lines)
     {
-        // It prints no figures then.
+        // pgbench prints no figures if it has processed no transaction.
         if (lines.Any(line => line.TrimEnd() == "number of transactions actually processed: 0"))
             return new PgbenchResult(PerSecond: 0, MeanMilliseconds: 0);
-        // Before version 14, pgbench prints two rates. The other one includes the time to connect.
+        // Before version 14, pgbench prints two rates. Skip the one that includes the time to connect.
         double? perSecond = Number(lines.LastOrDefault(line => line.StartsWith("tps = ", StringComparison.Ordinal)
             && !line.Contains("including", StringComparison.Ordinal)));
         double? mean = Number(lines.LastOrDefault(line =>

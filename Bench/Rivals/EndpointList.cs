@@ -12,7 +12,7 @@ internal static class EndpointList
             Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out Uri? address)
             && address is { Port: > 0, UserInfo: "", PathAndQuery: "/", Fragment: "" }
                 ? new DnsEndPoint(address.Host, address.Port)
-                : throw new BenchException($"{option}: '{text}' is no endpoint; write host:port.")),
+                : throw new BenchException($"{option}: '{text}' is not an endpoint; write host:port.")),
     ];
 
     public static string Text(DnsEndPoint endpoint) => $"{endpoint.Host}:{endpoint.Port}";

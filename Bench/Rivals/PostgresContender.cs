@@ -61,7 +61,8 @@ internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int 
 
     public void Dispose() => _primary.Dispose();
 
-    /// <summary>The most rows for a statement with which exactly one row for each caller is in flight.</summary>
+    /// <summary>The largest allowed number of rows per statement that divides the number of callers. Exactly one row
+    /// for each caller is then in flight.</summary>
     internal static int RowsOf(LoadPlan plan, int rowsMax) =>
         Enumerable.Range(1, Math.Min(rowsMax, plan.Keys)).Last(rows => plan.Clients % rows == 0);
 
