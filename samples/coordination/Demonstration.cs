@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Coordination;
 
-/// <summary>Shows that a lock, an office and a place pass on when Ann, who has them, dies.</summary>
+/// <summary>Shows what happens to a lock, a leadership and a presence when their holder, Ann, dies.</summary>
 public static class Demonstration
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);

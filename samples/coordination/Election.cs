@@ -2,14 +2,15 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Coordination;
 
-/// <summary>Elects one of several candidates. If the leader dies, another one follows after a term at most.</summary>
+/// <summary>Elects one of several candidates. If the leader dies, another can take over after at most one
+/// term.</summary>
 public sealed class Election(IKeyValueStore store, string name, string candidate, TimeSpan term)
 {
-    private long _version; // 0: the last campaign was lost.
+    private long _version; // 0 if the last campaign was lost.
     private long _started;
 
-    /// <summary>Whether this candidate leads. Its own clock ends the term, before another candidate can win. Where a pause
-    /// between this question and a write would do harm, write as <see cref="StoreLock.WriteAsync"/> does.</summary>
+    /// <summary>Whether this candidate leads. By its own clock, its term ends before another candidate can win. If a
+    /// pause between this check and a write would do harm, write as <see cref="StoreLock.WriteAsync"/> does.</summary>
     public bool IsLeader => _version > 0 && TimeProvider.System.GetElapsedTime(_started) < term;
 
     /// <summary>Stands for election, or prolongs the leader's term. Every candidate calls this three times a term.</summary>

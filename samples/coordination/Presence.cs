@@ -3,10 +3,10 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Coordination;
 
-/// <summary>Knows who is there. A member that stops saying so is forgotten.</summary>
+/// <summary>Tracks the members of a room. A member that stops announcing itself is removed.</summary>
 public sealed class Presence(IKeyValueStore store, string room)
 {
-    /// <summary>Says that a member is there, for a time. Members repeat it three times in that time.</summary>
+    /// <summary>Announces a member for the given time. Members call this three times within that time.</summary>
     public Task EnterAsync(string member, TimeSpan time) => store.PutAsync($"{room}/{member}", "", time);
 
     public Task LeaveAsync(string member) => store.DeleteAsync($"{room}/{member}");

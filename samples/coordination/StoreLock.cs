@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Coordination;
 
-/// <summary>A lock that passes to the next one if its holder dies.</summary>
+/// <summary>A lock that passes to the next caller if its holder dies.</summary>
 /// <param name="lifetime">How long a holder has the lock unless it renews or releases it.</param>
 public sealed class StoreLock(IKeyValueStore store, string name, string owner, TimeSpan lifetime)
 {
@@ -20,14 +20,14 @@ public sealed class StoreLock(IKeyValueStore store, string name, string owner, T
         }
     }
 
-    /// <summary>Begins the lifetime anew.</summary>
-    /// <returns>The next token; not applied if the lock was lost.</returns>
+    /// <summary>Extends the lock to a full lifetime from now.</summary>
+    /// <returns>A result whose version is the next token. It is not applied if the lock was lost.</returns>
     public Task<WriteResult> RenewAsync(long token) => store.PutAsync(name, owner, ifVersion: token, lifetime);
 
     public Task ReleaseAsync(long token) => store.DeleteAsync(name, ifVersion: token);
 
-    /// <summary>Writes only if the token's holder still has the lock. A service outside the store gets the same by refusing
-    /// every token that is smaller than one it has seen.</summary>
+    /// <summary>Writes only if the token's holder still has the lock. A service outside the store gets the same
+    /// protection by refusing every token that is smaller than one it has seen.</summary>
     public async Task<bool> WriteAsync(long token, string key, string value) =>
         (await store.Transaction().RequireVersion(name, token).Put(key, value).CommitAsync()).Committed;
 }
