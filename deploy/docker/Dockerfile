@@ -16,6 +16,6 @@ EXPOSE 11110 11111 30000 8080
 ENV OrleansRaft__Data=/data \
     OrleansRaft__ListenAny=true \
     OrleansRaft__HealthPort=8080
-# SIGTERM: the silo hands over what it leads, finishes what is under way, and leaves.
+# On SIGTERM the silo hands over its leadership, finishes running calls, and leaves the cluster.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["dotnet", "/opt/orleans-raft/silo/Orleans.Raft.Silo.dll"]

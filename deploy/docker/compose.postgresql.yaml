@@ -1,5 +1,5 @@
-# Three silos without disks of their own: their replicas lie in three databases, and a fourth one is where silos find each
-# other. A silo that dies leaves its replicas to the others.
+# Three silos without disks of their own. Their replicas are in three databases, and they find each other through a
+# fourth. If a silo dies, the others take over its replicas.
 #   docker compose -f deploy/docker/compose.postgresql.yaml up --build --detach
 #   docker compose -f deploy/docker/compose.postgresql.yaml run --rm kv put greeting hello
 x-silo: &silo
@@ -9,7 +9,7 @@ x-silo: &silo
   depends_on:
     schema:
       condition: service_completed_successfully
-  # Longer than a silo takes to hand over what it leads (--stop-within).
+  # Longer than a silo takes to hand over its leadership (--stop-within).
   stop_grace_period: 30s
   restart: unless-stopped
   volumes: &slots ["./slots.json:/etc/orleans-raft/slots.json:ro"]
@@ -29,14 +29,14 @@ x-environment: &environment
   OrleansRaft__Clustering: postgresql
   OrleansRaft__Database: Host=membership;Username=postgres;Password=change-me;Database=orleans
 
-# On one machine, as here, its disk is what all three replicas share: run each on a machine of its own.
+# Here all three databases share one machine's disk. In production, run each on its own machine.
 x-database: &database
   image: postgres:17
   environment:
     POSTGRES_PASSWORD: change-me
     POSTGRES_DB: raft
   healthcheck: &healthcheck
-    # By TCP, which a server that is still making its database does not answer.
+    # Checks over TCP, because the server does not answer there while it still creates its database.
     test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "postgres"]
     interval: 2s
     start_period: 30s

@@ -8,7 +8,7 @@ x-silo: &silo
   depends_on:
     schema:
       condition: service_completed_successfully
-  # Longer than a silo takes to hand over what it leads (--stop-within).
+  # Longer than a silo takes to hand over its leadership (--stop-within).
   stop_grace_period: 30s
   restart: unless-stopped
   healthcheck: &healthcheck
@@ -34,7 +34,7 @@ services:
       POSTGRES_DB: orleans
     volumes: ["membership:/var/lib/postgresql/data"]
     healthcheck:
-      # By TCP, which a server that is still making its database does not answer.
+      # Checks over TCP, because the server does not answer there while it still creates its database.
       test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "postgres", "--dbname", "orleans"]
       interval: 2s
       start_period: 30s

@@ -19,7 +19,7 @@ spec:
       labels:
         app.kubernetes.io/name: orleans-raft
     spec:
-      # A silo ends within --stop-within and 20 s more.
+      # A silo ends within --stop-within plus 20 s.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       enableServiceLinks: false
