@@ -39,7 +39,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
         for (int i = 0; i < 10 && i < _rest.Length; i++)
         {
             byte part = _rest[i];
-            // Too large, or longer than it need be: a number is written in one way only.
+            // Refuse a number that is too large or has needless bytes, so that each number has only one encoding.
             if ((i == 9 && part > 1) || (i > 0 && part == 0)) break;
             value |= (ulong)(part & 0x7F) << (7 * i);
             if (part < 0x80)

@@ -11,7 +11,7 @@ public enum FrameStatus
     /// <summary>The bytes end too early.</summary>
     Truncated,
 
-    /// <summary>Not a frame of ours.</summary>
+    /// <summary>The bytes do not begin with a frame's magic number.</summary>
     UnknownMagic,
 
     /// <summary>Written by a newer program.</summary>
@@ -23,7 +23,7 @@ public enum FrameStatus
     /// <summary>A message type this program does not know.</summary>
     UnknownType,
 
-    /// <summary>The checksum is right, the content makes no sense.</summary>
+    /// <summary>The checksum is right, but the content is invalid.</summary>
     Malformed,
 }
 
@@ -55,7 +55,7 @@ internal static class FrameFormat
     public static ushort LengthCheck(ReadOnlySpan<byte> length) => (ushort)Crc32C.Compute(length);
 }
 
-/// <summary>The type byte of a message. Numbers are never used for anything else.</summary>
+/// <summary>The type byte of a message. A number is never reused for another type.</summary>
 internal enum MessageType : byte
 {
     PreVote = 1,

@@ -37,8 +37,8 @@ public ref struct FrameReader
     }
 
     /// <summary>
-    /// Reads the next message. A bad one gives a status other than Ok and no message; reading goes on after it if its
-    /// length can be trusted, else the frame ends there.
+    /// Reads the next message. A bad message gives null and a status other than Ok. Reading continues after it if its
+    /// length can be trusted; otherwise the frame ends there.
     /// </summary>
     /// <returns>False at the end of the frame.</returns>
     public bool TryReadNext(out MessageAddress address, out RaftMessage? message, out FrameStatus status)

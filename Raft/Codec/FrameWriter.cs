@@ -31,7 +31,7 @@ public sealed class FrameWriter
     /// <summary>The frame. Valid until the next <see cref="Begin"/> or <see cref="Append"/>.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, Length);
 
-    /// <summary>Starts a frame, discarding what was there.</summary>
+    /// <summary>Starts a new frame and discards the previous one.</summary>
     public void Begin(FrameHeader header)
     {
         ShrinkIfIdle();

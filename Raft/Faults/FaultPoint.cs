@@ -21,8 +21,10 @@ internal enum FaultPoint
     /// leave once both are durable.</summary>
     VoteRequestBeforeDurable,
 
-    /// <summary>A vote goes to a candidate whose log lacks what the voter has. Breaks: a leader has every committed
-    /// entry (Raft §5.4.1).</summary>
+    /// <summary>
+    /// A vote goes to a candidate whose log lacks entries that the voter has. Breaks: a leader has every committed
+    /// entry (Raft §5.4.1).
+    /// </summary>
     UpToDateCheckDropped,
 
     /// <summary>A replica votes although it has just heard from a leader. Breaks: votes are refused for a timeout after
@@ -45,12 +47,16 @@ internal enum FaultPoint
     /// </summary>
     SilentFollowerNeverWakes,
 
-    /// <summary>A follower acknowledges entries that its disk still writes. Breaks: acknowledgements leave once what
-    /// they promise is durable.</summary>
+    /// <summary>
+    /// A follower acknowledges entries that are still being written. Breaks: acknowledgements leave once what they
+    /// promise is durable.
+    /// </summary>
     AcknowledgementBeforeFlush,
 
-    /// <summary>A leader counts itself for entries that its own disk still writes. Breaks: it counts itself only once
-    /// durable.</summary>
+    /// <summary>
+    /// A leader counts itself for entries that it is still writing to its own disk. Breaks: it counts itself only once
+    /// durable.
+    /// </summary>
     LeaderCountsUnflushed,
 
     /// <summary>
@@ -69,12 +75,16 @@ internal enum FaultPoint
     /// </summary>
     LaterWriteCounts,
 
-    /// <summary>An append is taken if there is an entry before it, of whatever term. Breaks: logs that agree at an
-    /// entry agree on all before it (Raft §5.3).</summary>
+    /// <summary>
+    /// A follower accepts an append without checking the term of the previous entry. Breaks: logs that agree at an
+    /// entry agree on all before it (Raft §5.3).
+    /// </summary>
     PreviousTermUnchecked,
 
-    /// <summary>An append replaces what is stored from its first entry on, even if it is the same. Breaks: a late
-    /// message undoes nothing.</summary>
+    /// <summary>
+    /// An append replaces the stored entries from its first index on, even if they match. Breaks: a late message undoes
+    /// nothing.
+    /// </summary>
     LogTruncatedOnMatch,
 
     /// <summary>A leader commits an entry of an older term because a majority has it. Breaks: only entries of the own
@@ -85,8 +95,10 @@ internal enum FaultPoint
     /// leader's. Breaks: no two replicas commit different entries at an index.</summary>
     CommitPastMatch,
 
-    /// <summary>An acknowledgement that arrives late sets back what the leader knows of a follower. Breaks: messages
-    /// may be reordered; a match index never falls.</summary>
+    /// <summary>
+    /// A late acknowledgement lowers a follower's match index. Breaks: messages may be reordered; a match index never
+    /// falls.
+    /// </summary>
     MatchIndexLowered,
 
     /// <summary>A new leader answers reads before it knows how far the log was committed. Breaks: a read index only
@@ -128,8 +140,10 @@ internal enum FaultPoint
     /// <summary>Votes count no matter who sent them. Breaks: only voters of the configuration in force count.</summary>
     RemovedReplicaCounted,
 
-    /// <summary>A leader that its last configuration leaves out counts itself all the same. Breaks: only voters of the
-    /// configuration in force count (Raft §6).</summary>
+    /// <summary>
+    /// A leader still counts itself after its last configuration has removed it. Breaks: only voters of the
+    /// configuration in force count (Raft §6).
+    /// </summary>
     RemovedLeaderCountsItself,
 
     /// <summary>A configuration stays in force although its entry was truncated. Breaks: the latest configuration in
@@ -165,18 +179,20 @@ internal enum FaultPoint
     /// <summary>The log writes without flushing. Breaks: flush before acknowledgement.</summary>
     LogNotFlushed,
 
-    /// <summary>Recovery believes a batch whose checksum is wrong. Breaks: damage is never taken for data.</summary>
+    /// <summary>Recovery accepts a batch whose checksum is wrong. Breaks: damage is never taken for data.</summary>
     LogChecksumIgnored,
 
-    /// <summary>A snapshot file is believed although its checksum is wrong. Breaks: whole-file checksum.</summary>
+    /// <summary>A snapshot file is accepted although its checksum is wrong. Breaks: whole-file checksum.</summary>
     SnapshotChecksumIgnored,
 
     /// <summary>Recovery leaves a torn batch where it is and goes on writing behind it. Breaks: a torn tail is
     /// cut.</summary>
     TornTailKept,
 
-    /// <summary>Recovery believes what may be in the page cache only. Breaks: replayed data is flushed before anything
-    /// is sent.</summary>
+    /// <summary>
+    /// Recovery relies on data that may be only in the page cache. Breaks: replayed data is flushed before anything is
+    /// sent.
+    /// </summary>
     RecoveredNotFlushed,
 
     /// <summary>
@@ -208,9 +224,7 @@ internal enum FaultPoint
     /// <summary>Snapshots leave out the sessions. Breaks: sessions are in snapshots.</summary>
     SessionsLostInSnapshot,
 
-    /// <summary>
-    /// A group that begins by a split has none of the sessions. Breaks: sessions travel with a split.
-    /// </summary>
+    /// <summary>A split-off group has none of the sessions. Breaks: sessions travel with a split.</summary>
     SessionsLostInSplit,
 
     /// <summary>A group that split is compacted past the split although the new group's replica beside it has nothing
@@ -267,8 +281,10 @@ internal enum FaultPoint
     /// linearizable.</summary>
     ReadServedBeforeApplied,
 
-    /// <summary>A write that waits is answered by whatever is applied at its index, and stepping down does not end its
-    /// waiting. Breaks: stepping down answers unknown.</summary>
+    /// <summary>
+    /// A write keeps waiting after the leader steps down, and gets the answer of any entry that is applied at its
+    /// index. Breaks: stepping down answers unknown.
+    /// </summary>
     WriteAnsweredByIndex,
 
     /// <summary>
@@ -335,8 +351,7 @@ internal enum FaultPoint
     SilentGroupMissesDeadline,
 
     /// <summary>
-    /// A group that begins by a split pretends to know all earlier changes of its keys. Breaks: a watcher is told every
-    /// change once.
+    /// A split-off group pretends to know all earlier changes of its keys. Breaks: a watcher is told every change once.
     /// </summary>
     ChangesLostInSplit,
 

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Core;
 /// </summary>
 internal readonly record struct FaultPoints
 {
-    // Counted from 1; 0: none.
+    // The fault point's number plus one; 0 if none is switched on.
     private readonly int _number;
 
     public FaultPoints(FaultPoint point) => _number = (int)point + 1;

@@ -18,7 +18,7 @@ public readonly record struct GroupId(uint Value) : IComparable<GroupId>
 
     public static bool operator >=(GroupId left, GroupId right) => left.Value >= right.Value;
 
-    /// <summary>Reads the text form; false if it is not one.</summary>
+    /// <summary>Parses the text form; false if the text is invalid.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out GroupId group)
     {
         bool valid = uint.TryParse(text.Length > 1 && text[0] == 'g' ? text[1..] : default, NumberStyles.None,

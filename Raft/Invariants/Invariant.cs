@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Core;
 
-/// <summary>Checks that stay on in Release: a replica that finds one broken stops rather than spread the
-/// damage.</summary>
+/// <summary>
+/// Checks that stay on in Release: a replica that finds an invariant broken stops, so that the damage does not spread.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {

@@ -2,11 +2,13 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
-/// <summary>What an entry is for. Stored and sent as one byte; 0 is not a kind.</summary>
+/// <summary>The purpose of an entry. Stored and sent as one byte; 0 is not a kind.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryKind : byte
 {
-    /// <summary>Appended by a new leader to commit what earlier terms left. Raft §8. Its payload is empty.</summary>
+    /// <summary>
+    /// Appended by a new leader to commit the entries of earlier terms. Raft §8. Its payload is empty.
+    /// </summary>
     NoOp = 1,
 
     /// <summary>An opaque command for the state machine.</summary>

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// A replica's log in memory: what its snapshot does not cover, in chunks of 1,024 entries aligned to their index.
-/// Invariant: a slot that was written is never written again, so that slices handed to messages, the disk writer and
-/// the state machine never change; truncation and compaction move what is kept to a fresh chunk.
+/// A replica's log in memory: the entries that its snapshot does not cover, in chunks of 1,024 aligned to their index.
+/// Invariant: each slot is written only once, so slices handed to messages, the disk writer and the state machine never
+/// change. Truncation and compaction move the remaining entries to a fresh chunk.
 /// </summary>
 internal sealed class RaftLog
 {

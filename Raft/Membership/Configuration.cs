@@ -36,8 +36,10 @@ public sealed class Configuration : IEquatable<Configuration>
 
     public IReadOnlyList<Member> Voters => _voters;
 
-    /// <summary>The highest id that any replica of the group has or had: only higher ones are new. Invariant: never
-    /// falls from one configuration to the next.</summary>
+    /// <summary>
+    /// The highest id that any replica of the group has or had: a new replica needs a higher one. Invariant: never
+    /// falls from one configuration to the next.
+    /// </summary>
     public ReplicaId HighestReplica { get; }
 
     /// <summary>The voters before the change that is under way; empty if none is.</summary>

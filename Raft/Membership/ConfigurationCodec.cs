@@ -14,7 +14,7 @@ internal static class ConfigurationCodec
     private const byte FormatVersion = 1;
     private const byte VersionWithHighest = 2;
 
-    // An id, a length and a letter.
+    // The id, the name's length and the shortest name take one byte each.
     private const int MemberBytesMin = 3;
 
     public static byte[] Encode(Configuration configuration)

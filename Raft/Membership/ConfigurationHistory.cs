@@ -26,7 +26,7 @@ internal sealed class ConfigurationHistory
     public LogIndex InForceIndex => _stack[^1].Index;
 
     /// <summary>
-    /// The configuration that returns if the latest is undone; the latest itself if it cannot be undone.
+    /// The configuration that applies again if the latest is undone, or the latest if it cannot be undone.
     /// </summary>
     public Configuration Before => _stack[Math.Max(0, _stack.Count - 2)].Configuration;
 
@@ -48,7 +48,7 @@ internal sealed class ConfigurationHistory
         return found;
     }
 
-    /// <summary>Entries from <paramref name="index"/> on are gone; false if no configuration was among them.</summary>
+    /// <summary>Drops the configurations from <paramref name="index"/> on; false if there were none.</summary>
     public bool TruncateFrom(LogIndex index)
     {
         if (_faults.Has(FaultPoint.ConfigurationKeptAfterTruncation)) return false;
@@ -60,7 +60,10 @@ internal sealed class ConfigurationHistory
         return found;
     }
 
-    /// <summary>Entries up to <paramref name="index"/> can no longer be undone.</summary>
+    /// <summary>
+    /// Drops the configurations that were replaced at or before <paramref name="index"/>, since they can never apply
+    /// again.
+    /// </summary>
     public void Compact(LogIndex index)
     {
         int passed = 0;
@@ -68,7 +71,7 @@ internal sealed class ConfigurationHistory
         _stack.RemoveRange(0, passed);
     }
 
-    /// <summary>A snapshot replaced the log.</summary>
+    /// <summary>Starts over with the configuration of a snapshot that replaced the log.</summary>
     public void Reset(LogIndex index, Configuration configuration)
     {
         if (_faults.Has(FaultPoint.SnapshotConfigurationIgnored)) configuration = _stack[0].Configuration;

@@ -12,14 +12,14 @@ public sealed record MembershipChange
     /// <summary>Learners that have caught up and become voters.</summary>
     public IReadOnlyList<ReplicaId> Promote { get; init; } = [];
 
-    /// <summary>Voters or learners.</summary>
+    /// <summary>The voters or learners to remove.</summary>
     public IReadOnlyList<ReplicaId> Remove { get; init; } = [];
 
     public override string ToString() =>
         $"add [{string.Join(' ', Add)}] promote [{string.Join(' ', Promote)}] remove [{string.Join(' ', Remove)}]";
 }
 
-/// <summary>What became of a <see cref="MembershipChange"/>.</summary>
+/// <summary>The outcome of a <see cref="MembershipChange"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipOutcome
 {
@@ -32,10 +32,10 @@ public enum MembershipOutcome
     /// <summary>This replica does not lead.</summary>
     NotLeader,
 
-    /// <summary>A bound is reached, or leadership is being transferred.</summary>
+    /// <summary>Too many entries are uncommitted or unflushed, or leadership is being transferred.</summary>
     Busy,
 
-    /// <summary>An earlier change is not committed, or its joint configuration not left yet.</summary>
+    /// <summary>An earlier change is not committed yet, or its joint configuration is still in force.</summary>
     ChangeInFlight,
 
     /// <summary>This leader has not committed an entry of its own term yet.</summary>

@@ -31,10 +31,10 @@ internal sealed class VoterSet
 
     public int Count => _members.Length;
 
-    /// <summary>Where a replica's value belongs; -1 if it does not count.</summary>
+    /// <summary>The replica's position among the voters; -1 if it does not vote.</summary>
     public int PositionOf(ReplicaId replica) => Array.IndexOf(_members, replica);
 
-    /// <summary>Whether this replica decides alone.</summary>
+    /// <summary>Whether this replica is the only voter.</summary>
     public bool IsOnly(ReplicaId replica) => _members.Length == 1 && _members[0] == replica;
 
     /// <summary>The largest value that a quorum has reached. May reorder <paramref name="values"/>, which holds one for

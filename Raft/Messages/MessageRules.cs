@@ -1,7 +1,8 @@
 namespace Orleans.Raft.Core;
 
-/// <summary>What a message must satisfy before a replica looks at it: nothing a peer sends may break arithmetic or the
-/// log.</summary>
+/// <summary>
+/// Validates a message before a replica handles it, so that no peer can cause an overflow or damage the log.
+/// </summary>
 internal static class MessageRules
 {
     // Leaves room to count further without overflow. A correct replica never comes near it.

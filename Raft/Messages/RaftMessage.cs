@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
-/// <summary>What replicas of one group send each other. Messages may be lost, duplicated and reordered.</summary>
+/// <summary>A message between replicas of one group. Messages may be lost, duplicated and reordered.</summary>
 /// <param name="Term">
 /// The sender's term. In a <see cref="PreVote"/> or a granted <see cref="PreVoteReply"/>, the proposed term.
 /// </param>
@@ -16,14 +16,16 @@ public abstract record RaftMessage(Term Term);
 public sealed record PreVote(Term Term, EntryId Last) : RaftMessage(Term);
 
 /// <summary>Answers a <see cref="PreVote"/>. Thesis §9.6.</summary>
-/// <param name="Term">If granted the term asked for, else the receiver's own.</param>
+/// <param name="Term">The proposed term if the pre-vote is granted; otherwise the voter's own term.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PreVoteReply(Term Term, bool Granted) : RaftMessage(Term);
 
 /// <summary>Asks for the receiver's vote in <paramref name="Term"/>. Raft §5.2.</summary>
 /// <param name="Last">The last entry of the candidate's log.</param>
-/// <param name="IsLeadershipTransfer">The leader asked for this election, so having heard it lately is no reason to
-/// refuse. Thesis §4.2.3.</param>
+/// <param name="IsLeadershipTransfer">
+/// The leader asked for this election, so a voter does not refuse just because it has recently heard from that leader.
+/// Thesis §4.2.3.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestVote(Term Term, EntryId Last, bool IsLeadershipTransfer) : RaftMessage(Term);
 
@@ -38,15 +40,16 @@ public sealed record RequestVoteReply(Term Term, bool Granted) : RaftMessage(Ter
 public sealed record AppendEntries(
     Term Term, EntryId Previous, ReadOnlyMemory<LogEntry> Entries, LogIndex LeaderCommit) : RaftMessage(Term);
 
-/// <summary>Accepts an <see cref="AppendEntries"/> or an installed snapshot; sent only once what it promises is
-/// durable.</summary>
+/// <summary>
+/// Accepts an <see cref="AppendEntries"/> or an installed snapshot. Sent only once the acknowledged data is durable.
+/// </summary>
 /// <param name="MatchIndex">The follower's durable log agrees with the leader's up to here.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AppendEntriesReply(Term Term, LogIndex MatchIndex) : RaftMessage(Term);
 
 /// <summary>Refuses an <see cref="AppendEntries"/> whose previous entry the follower does not have. Raft §5.3, fast
 /// back-off.</summary>
-/// <param name="Rejected">The previous index that was refused: tells a late answer from a current one.</param>
+/// <param name="Rejected">The previous index that was refused. The leader uses it to recognise a late answer.</param>
 /// <param name="ConflictTerm">The follower's term at <paramref name="Rejected"/>; 0 if its log is shorter.</param>
 /// <param name="ConflictFirst">The follower's first index of that term, or one past its last index if its log is
 /// shorter; 0 if it is new and begins with a snapshot.</param>
@@ -63,8 +66,9 @@ public sealed record Heartbeat(Term Term, LogIndex Commit, ulong Round) : RaftMe
 
 /// <summary>Confirms that the sender still followed the leader when round <paramref name="Round"/> reached
 /// it.</summary>
-/// <param name="LastIndex">The follower's log agrees with the leader's up to here, durably or not: lets a leader notice
-/// lost appends.</param>
+/// <param name="LastIndex">
+/// The follower's log agrees with the leader's up to here, durably or not. The leader uses it to notice lost appends.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HeartbeatReply(Term Term, ulong Round, LogIndex LastIndex) : RaftMessage(Term);
 
@@ -72,12 +76,12 @@ public sealed record HeartbeatReply(Term Term, ulong Round, LogIndex LastIndex) 
 /// Offers silence: the group is idle and the leader's whole log is committed. A follower with the same log stops its
 /// election timer.
 /// </summary>
-/// <param name="Last">The last entry of the leader's log, and its commit.</param>
-/// <param name="Round">The leader's latest round: tells a late copy from a current offer.</param>
+/// <param name="Last">The last entry of the leader's log, which is committed.</param>
+/// <param name="Round">The leader's latest round. The follower uses it to recognise a late copy.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FallSilent(Term Term, EntryId Last, ulong Round) : RaftMessage(Term);
 
-/// <summary>The sender took the offer of <paramref name="Round"/>, and is silent.</summary>
+/// <summary>Accepts the offer of silence made in <paramref name="Round"/>. The sender is now silent.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FallenSilent(Term Term, ulong Round) : RaftMessage(Term);
 

@@ -5,7 +5,7 @@ internal sealed class EntrySender(RaftNode node, RaftOptions options, HeartbeatR
 {
     private readonly RaftLog _log = node.Log;
 
-    // The last AppendEntries made: followers at the same place share it.
+    // The last AppendEntries that was built. Followers that need the same entries share it.
     private AppendEntries? _sharedAppend;
 
     /// <summary>Whether some follower may need entries.</summary>
@@ -51,7 +51,7 @@ internal sealed class EntrySender(RaftNode node, RaftOptions options, HeartbeatR
         IsDue = true;
     }
 
-    /// <summary>The answer to a heartbeat shows whether earlier messages arrived.</summary>
+    /// <summary>Resends entries if the answer to a heartbeat shows that earlier messages did not arrive.</summary>
     public void ResendIfLost(Progress progress, HeartbeatReply reply)
     {
         LogIndex agreed = LogIndex.Min(reply.LastIndex, _log.LastIndex);
@@ -123,8 +123,8 @@ internal sealed class EntrySender(RaftNode node, RaftOptions options, HeartbeatR
         outbox.Next.SnapshotsToSend.Add(progress.Id);
     }
 
-    // Raft §5.3: one rejection skips a whole term. The follower may agree up to our last entry of the conflicting term;
-    // if we have none of it, all of the follower's are wrong.
+    // Raft §5.3: one rejection skips a whole term. The follower may agree up to our last entry of the conflicting term.
+    // If we have no entry of that term, all the follower's entries of that term are wrong.
     private LogIndex NextAfterConflict(AppendEntriesRejection rejection)
     {
         LogIndex first = LogIndex.Max(rejection.ConflictFirst, new LogIndex(1));
@@ -134,9 +134,9 @@ internal sealed class EntrySender(RaftNode node, RaftOptions options, HeartbeatR
         return haveTerm ? ours!.Value.Next() : first;
     }
 
-    // What was sent before the round should be there by now. If not, it was lost (or overtaken: resending harms
-    // nothing). If it is there but not acknowledged, the disk is slow or the answer was lost: an empty append asks
-    // again.
+    // Entries sent before the round should have arrived by now. Missing ones were lost or overtaken, and resending them
+    // is harmless. If they arrived but are not acknowledged, the disk is slow or the answer was lost. An empty append
+    // then asks for the acknowledgement again.
     private void CompareWithSent(Progress progress, LogIndex agreed)
     {
         LogIndex sent = progress.CheckIndex;

@@ -33,10 +33,12 @@ internal sealed class LeaderState
 
     public LeaderReads Reads { get; } = new();
 
-    /// <summary>The entry that opened this leadership: nothing commits by counting before it. Raft §5.4.2.</summary>
+    /// <summary>
+    /// The index of this leader's first entry. Earlier entries are never committed by counting replicas. Raft §5.4.2.
+    /// </summary>
     public LogIndex NoOpIndex { get; private set; }
 
-    /// <summary>Call it before the no-op is appended.</summary>
+    /// <summary>Starts a leadership. Call it before the no-op is appended.</summary>
     public void Begin(VoterSet voters, TimeSpan now)
     {
         NoOpIndex = _node.Log.LastIndex.Next();

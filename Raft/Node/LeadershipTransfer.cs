@@ -21,7 +21,7 @@ internal sealed class LeadershipTransfer(RaftOptions options, HeartbeatRounds ro
         if (!options.Faults.Has(FaultPoint.LeaseKeptThroughTransfer)) rounds.EndLease();
     }
 
-    // Sent again with every heartbeat the target answers: the first may be lost, and it acts on one only.
+    // Repeated for every heartbeat that the target answers, in case a message is lost. The target acts only once.
     public void SendTimeoutNowIfCaughtUp(Progress progress, Term term, LogIndex lastIndex)
     {
         if (progress.Id != Target || progress.Match < lastIndex) return;
@@ -40,7 +40,7 @@ internal sealed class LeadershipTransfer(RaftOptions options, HeartbeatRounds ro
         _timeoutNowWasSent = false;
     }
 
-    // A lease needs a round started after this.
+    // Only a round that starts after the transfer has ended gives a new lease.
     private void End()
     {
         Target = ReplicaId.None;

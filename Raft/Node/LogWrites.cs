@@ -36,7 +36,7 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
         _handedState.Term != term || _handedState.VotedFor != votedFor
         || _snapshotToPersist is not null || _handedIndex < _log.LastIndex || _isCommitDue;
 
-    /// <summary>Makes the commit index alone a reason to write, until it has been handed out.</summary>
+    /// <summary>Requests a write of the commit index, even if nothing else has changed.</summary>
     public void RequestCommit() => _isCommitDue = true;
 
     public void Append(ReadOnlySpan<LogEntry> entries, long bytes)

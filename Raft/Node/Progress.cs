@@ -8,7 +8,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
 
     public ReplicaId Id { get; } = id;
 
-    /// <summary>Where it counts in the <see cref="VoterSet"/> in force; -1 if it does not.</summary>
+    /// <summary>The follower's position in the current <see cref="VoterSet"/>; -1 if it does not vote.</summary>
     public int VoterPosition { get; set; } = -1;
 
     /// <summary>
@@ -28,26 +28,32 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
 
     public int InFlightAppends => _inFlight.Count;
 
-    /// <summary>When the follower last answered in this term; a new leader gives everyone an election
-    /// timeout.</summary>
+    /// <summary>
+    /// When the follower last answered in this term. It starts at the leader's election, so that each follower has an
+    /// election timeout to answer.
+    /// </summary>
     public TimeSpan LastHeard { get; set; } = now;
 
     /// <summary>The latest heartbeat round it answered; 0 if none.</summary>
     public ulong AckedRound { get; set; }
 
-    /// <summary>The latest round with which it fell silent; 0 if none.</summary>
+    /// <summary>The latest round in which the follower fell silent; 0 if none.</summary>
     public ulong SilentRound { get; set; }
 
-    /// <summary>Its node does not answer: it is not asked to fall silent.</summary>
+    /// <summary>Whether the follower's node does not answer. Such a follower is not asked to fall silent.</summary>
     public bool IsAbsent { get; set; }
 
-    /// <summary>In Probe: nothing more is sent until an answer, or the answer to a later round, arrives.</summary>
+    /// <summary>
+    /// Whether a probe is unanswered. No more appends are sent until the follower answers it or a later round.
+    /// </summary>
     public bool ProbeIsOut { get; private set; }
 
     /// <summary>The last round started before the probe was sent.</summary>
     public ulong ProbeRound { get; private set; }
 
-    /// <summary>In Replicate: the round that shows whether what was sent before it arrived; 0 if none is out.</summary>
+    /// <summary>
+    /// In state Replicate, the round whose answer will show whether earlier appends arrived; 0 if none is pending.
+    /// </summary>
     public ulong CheckRound { get; private set; }
 
     /// <summary>The last index sent before <see cref="CheckRound"/>.</summary>
@@ -80,7 +86,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
         Next = last.Next();
     }
 
-    /// <summary>Remembers what was sent before a round, to compare with its answer.</summary>
+    /// <summary>Records the last index sent before a round, to compare it with the follower's answer.</summary>
     public void CheckWith(ulong round)
     {
         if (State != ReplicationState.Replicate || CheckRound != 0) return;
@@ -90,7 +96,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
 
     public void EndCheck() => CheckRound = 0;
 
-    /// <summary>Takes a durable acknowledgement; false if it says nothing new.</summary>
+    /// <summary>Records that the follower's log is durable up to an index; false if that was already known.</summary>
     public bool Acknowledge(LogIndex match)
     {
         if (match <= Match && !faults.Has(FaultPoint.MatchIndexLowered)) return false;

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Core;
 
-// Elections, from both sides of the pre-vote. Raft §5.2; Thesis §9.6.
+// A candidate's side of pre-votes and elections. Raft §5.2; Thesis §9.6.
 public sealed partial class RaftNode
 {
     private readonly Ballot _ballot = new();

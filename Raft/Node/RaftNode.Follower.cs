@@ -163,7 +163,7 @@ public sealed partial class RaftNode
         SendOwedAcknowledgement(atLeast: last);
     }
 
-    // Acknowledgements are cumulative, so one stands for all that became durable meanwhile.
+    // Acknowledgements are cumulative, so one covers all entries that became durable meanwhile.
     private void SendOwedAcknowledgement(LogIndex atLeast)
     {
         if (!_agreement.OwesAcknowledgement || Role != Role.Follower || Leader.IsNone || !IsTermDurable) return;

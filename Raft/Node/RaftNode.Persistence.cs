@@ -1,13 +1,13 @@
 namespace Orleans.Raft.Core;
 
-// What is durable, and what waits for it. Raft figure 2; Thesis §10.2.1.
+// Tracks durable state and the messages that wait for it. Raft figure 2; Thesis §10.2.1.
 public sealed partial class RaftNode
 {
     private readonly LogWrites _writes;
 
     /// <summary>
-    /// The log is durable up to here. Falls when entries are overwritten, and a write counts only for entries that no
-    /// later one overwrote.
+    /// The log is durable up to this index. It falls when entries are overwritten. A completed write counts only for
+    /// entries that no later write overwrote.
     /// </summary>
     public LogIndex DurableIndex => _writes.DurableIndex;
 
@@ -21,7 +21,9 @@ public sealed partial class RaftNode
     /// </summary>
     public void PersistCommit() => _writes.RequestCommit();
 
-    /// <summary>All writes up to <paramref name="number"/> are durable. Repeating it does nothing.</summary>
+    /// <summary>
+    /// Reports that all writes up to <paramref name="number"/> are durable. Repeating it does nothing.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">No such write was handed out.</exception>
     public void PersistCompleted(ulong number, TimeSpan now)
     {

@@ -6,9 +6,9 @@ public sealed partial class RaftNode
     private readonly ForwardedReads _forwardedReads;
 
     /// <summary>
-    /// Asks from which index on a linearizable read may be served; the answer comes in <see cref="Ready.ReadsReady"/>
-    /// or <see cref="Ready.ReadsFailed"/>. A follower asks its leader; without one the read fails at once, and if the
-    /// leader does not answer, after an election timeout.
+    /// Asks for the index that must be applied before a linearizable read. The answer comes in
+    /// <see cref="Ready.ReadsReady"/> or <see cref="Ready.ReadsFailed"/>. A follower asks its leader. The read fails at
+    /// once if no leader is known, and after an election timeout if the leader does not answer.
     /// </summary>
     public void ReadIndex(ulong requestId, TimeSpan now)
     {
@@ -29,7 +29,7 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Whether a linearizable read may be served now from what is applied, without a round. Ask when the answer is
+    /// Whether a linearizable read may be served now from the applied state, without a round. Ask when the answer is
     /// produced.
     /// </summary>
     /// <remarks>

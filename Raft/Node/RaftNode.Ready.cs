@@ -1,16 +1,18 @@
 namespace Orleans.Raft.Core;
 
-// What the driver has to do.
+// Hands the pending work to the driver.
 public sealed partial class RaftNode
 {
     private readonly Outbox _outbox = new();
 
-    /// <summary>Whether <see cref="TakeReady"/> has something. Committed entries are asked for by
-    /// <see cref="NextCommitted"/>.</summary>
+    /// <summary>
+    /// Whether <see cref="TakeReady"/> has work to return. Committed entries come from <see cref="NextCommitted"/>
+    /// instead.
+    /// </summary>
     public bool HasReady =>
         _outbox.HasWork || _leading.Sender.IsDue || IsWriteDue || IsReadRoundDue || _forwardedReads.HasUnsent;
 
-    /// <summary>Takes all that is to be done. Valid until the next call.</summary>
+    /// <summary>Takes all pending work. The result is valid until the next call.</summary>
     public Ready TakeReady()
     {
         if (_leading.Sender.IsDue) _leading.Sender.Replicate(Followers);

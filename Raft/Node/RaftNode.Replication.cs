@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Core;
 
-// What a leader does with its followers' answers; EntrySender decides what to send. Raft §5.3; Thesis §10.2.1.
+// How a leader handles its followers' answers; EntrySender decides what to send. Raft §5.3; Thesis §10.2.1.
 public sealed partial class RaftNode
 {
     /// <summary>
@@ -28,7 +28,7 @@ public sealed partial class RaftNode
         bool isNew = progress.Acknowledge(reply.MatchIndex);
         switch (progress.State)
         {
-            // Anything newly durable shows where the logs agree, even if it is not the answer to the probe that is out.
+            // Any new acknowledgement shows where the logs agree, even if it does not answer the pending probe.
             case ReplicationState.Probe when isNew || reply.MatchIndex >= progress.Next.Previous():
                 progress.BecomeReplicate();
                 break;

@@ -13,8 +13,8 @@ public sealed partial class RaftNode
     public bool IsSilent => _silence.IsOn;
 
     /// <summary>
-    /// Set by a driver that has nothing under way of its own and will call <see cref="SuspectLeader"/> when the node of
-    /// a silent follower's leader may be gone. Default false: the replica never falls silent.
+    /// Whether the replica may fall silent. Default false. The driver sets it when it has no work of its own under way.
+    /// It must then call <see cref="SuspectLeader"/> whenever the leader's node may be gone.
     /// </summary>
     public bool MayFallSilent
     {
@@ -48,7 +48,8 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Reports that the leader's node may be down or has restarted. A silent follower wakes and campaigns within an
-    /// election timeout unless it hears the leader, because the node has already been unheard for one timeout.
+    /// election timeout unless it hears the leader. This wait is shorter than usual, because the node has already been
+    /// quiet for one timeout.
     /// </summary>
     public void SuspectLeader(TimeSpan now)
     {

@@ -7,7 +7,8 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Starts handing leadership to <paramref name="target"/>: brings its log up to date, then tells it to campaign.
-    /// Until it wins, or an election timeout has passed, proposals are Busy. A transfer to another replica is replaced.
+    /// Until it wins, or an election timeout has passed, proposals are Busy. This replaces a pending transfer to
+    /// another replica.
     /// </summary>
     /// <returns>False, and nothing changes, if this replica does not lead, or the target is itself, unknown, a learner
     /// or leaving.</returns>
@@ -21,6 +22,6 @@ public sealed partial class RaftNode
         return true;
     }
 
-    // Neither a learner nor a voter that a change under way removes.
+    // False for a learner, and for a voter that the current change removes.
     private bool MayLead(ReplicaId replica) => Configuration.Voters.Any(voter => voter.Id == replica);
 }

@@ -22,7 +22,7 @@ public sealed partial class RaftNode
         bool isSticky = HeardLeaderLately && !isTransfer;
         if (request.Term > Term)
         {
-            // A live leader is not disrupted: not even the term is taken over.
+            // Do not disrupt a live leader: ignore the request, including its higher term.
             if (isSticky) return;
             BecomeFollower(request.Term, ReplicaId.None);
         }

@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// One replica of one Raft group. Deterministic and single-threaded: every input carries monotonic time, and all that
-/// is to be done comes out of <see cref="TakeReady"/>. Take the ready after each input, or after each batch of inputs,
+/// One replica of one Raft group. Deterministic and single-threaded: every input carries monotonic time, and all
+/// resulting work comes out of <see cref="TakeReady"/>. Call that after each input, or after each batch of inputs,
 /// until <see cref="HasReady"/> is false.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -84,8 +84,10 @@ public sealed partial class RaftNode
 
     internal ReplicaId VotedFor => _votedFor;
 
-    /// <summary>Lets time pass. Any period will do: the node compares <paramref name="now"/>, it never counts
-    /// ticks.</summary>
+    /// <summary>
+    /// Checks the timeouts. It may be called at any rate, because the node compares <paramref name="now"/> and never
+    /// counts ticks.
+    /// </summary>
     public void Tick(TimeSpan now)
     {
         Advance(now);
@@ -139,7 +141,7 @@ public sealed partial class RaftNode
 
     /// <summary>The next committed entries to apply, from <see cref="LastApplied"/> on; more may follow after these.
     /// Empty if there are none.</summary>
-    /// <param name="maxBytes">Payload bytes; a single larger entry comes alone.</param>
+    /// <param name="maxBytes">The most payload bytes to return. A single larger entry is returned alone.</param>
     public ReadOnlyMemory<LogEntry> NextCommitted(int maxBytes)
     {
         if (LastApplied == CommitIndex) return default;
@@ -152,8 +154,10 @@ public sealed partial class RaftNode
     public LogEntry[] CopyUnapplied() =>
         LastApplied < _log.LastIndex ? _log.Range(LastApplied.Next(), _log.LastIndex).ToArray() : [];
 
-    /// <summary>Everything up to <paramref name="index"/> is applied to the state machine. An index a snapshot has
-    /// overtaken is ignored.</summary>
+    /// <summary>
+    /// Reports that all entries up to <paramref name="index"/> are applied to the state machine. An index that a
+    /// snapshot already covers is ignored.
+    /// </summary>
     public void Applied(LogIndex index)
     {
         Invariant.Require(index <= CommitIndex, $"{Id} applied {index} beyond its commit {CommitIndex}");
@@ -161,10 +165,12 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Forgets entries up to and including <paramref name="upTo"/> in memory, but none that is not yet durable: those
-    /// stay until a later call. Slices handed out before stay valid.
+    /// Forgets entries up to and including <paramref name="upTo"/> in memory. Entries that are not durable yet stay
+    /// until a later call. Slices handed out before stay valid.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">Not all of it is applied; nothing was forgotten.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// Some of these entries are not applied yet; nothing was forgotten.
+    /// </exception>
     public void Compact(LogIndex upTo)
     {
         if (upTo > LastApplied)

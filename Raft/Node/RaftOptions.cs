@@ -29,21 +29,27 @@ public sealed record RaftOptions
     /// speeds. Default 50 ms.</summary>
     public TimeSpan LeaseDriftMargin { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>AppendEntries messages sent to one follower and not yet answered. Default 16.</summary>
+    /// <summary>The most unanswered AppendEntries messages per follower. Default 16.</summary>
     public int MaxInFlightAppends { get; init; } = 16;
 
-    /// <summary>Payload bytes sent to one follower and not yet answered. Default 8 MiB.</summary>
+    /// <summary>The most unanswered payload bytes per follower. Default 8 MiB.</summary>
     public int MaxInFlightBytes { get; init; } = 8 << 20;
 
-    /// <summary>Payload bytes of one AppendEntries; a single larger entry travels alone. Default 1 MiB.</summary>
+    /// <summary>
+    /// The most payload bytes of one AppendEntries; a single larger entry travels alone. Default 1 MiB.
+    /// </summary>
     public int MaxAppendBytes { get; init; } = 1 << 20;
 
-    /// <summary>Payload bytes a leader holds that are not committed; beyond it <c>Propose</c> answers Busy. Default 32
-    /// MiB.</summary>
+    /// <summary>
+    /// The most uncommitted payload bytes that a leader holds. Beyond that, <c>Propose</c> answers Busy. Default 32
+    /// MiB.
+    /// </summary>
     public int MaxUncommittedBytes { get; init; } = 32 << 20;
 
-    /// <summary>Payload bytes handed to the disk and not durable; beyond it a follower drops appends and a leader
-    /// answers Busy. Default 32 MiB.</summary>
+    /// <summary>
+    /// The most payload bytes that may wait to become durable. Beyond that, a follower drops appends and a leader
+    /// answers Busy. Default 32 MiB.
+    /// </summary>
     public int MaxUnflushedBytes { get; init; } = 32 << 20;
 
     /// <summary>A deliberate bug for tests to find. Default none.</summary>
@@ -68,7 +74,7 @@ public sealed record RaftOptions
     }
 }
 
-/// <summary>What a replica finds on its disk when it starts.</summary>
+/// <summary>The state that a replica finds on its disk when it starts.</summary>
 /// <param name="Snapshot">The last entry its snapshot covers; zero if it has none.</param>
 /// <param name="Entries">The durable entries after <paramref name="Snapshot"/>, contiguous.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -12,9 +12,11 @@ public readonly record struct ReadReady(ulong RequestId, LogIndex Index);
 
 /// <summary>One numbered write to a replica's storage; atomic: after a crash all of it is there or none.</summary>
 /// <param name="Number">Grows by one per write; completions come in this order.</param>
-/// <param name="HardState">Replaces the stored one; null leaves it.</param>
-/// <param name="Snapshot">Replaces everything up to it, and the whole log: the driver has received its file. Null:
-/// none.</param>
+/// <param name="HardState">Replaces the stored hard state; null if that is unchanged.</param>
+/// <param name="Snapshot">
+/// The last entry of a snapshot whose file the driver has received; null if there is none. The snapshot replaces the
+/// state up to that entry, and the whole log.
+/// </param>
 /// <param name="Entries">Contiguous. The first one truncates whatever the stored log has from its index on. May be
 /// empty.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -69,7 +71,7 @@ public sealed class Ready
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigurationInForce(Configuration Configuration, LogIndex Index, bool IsCommitted);
 
-/// <summary>What became of a proposal.</summary>
+/// <summary>The outcome of a proposal.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ProposeOutcome
 {
@@ -78,6 +80,8 @@ public enum ProposeOutcome
     /// <summary>This replica does not lead; nothing was appended.</summary>
     NotLeader,
 
-    /// <summary>A bound is reached, or leadership is being transferred; nothing was appended.</summary>
+    /// <summary>
+    /// Too many entries are uncommitted or unflushed, or leadership is being transferred; nothing was appended.
+    /// </summary>
     Busy,
 }
