@@ -51,7 +51,7 @@ public sealed class NodeStorage : INodeStorage
         _log.LogBytes, _log.LiveBytes, _snapshots.RecordedCount, StalledFor, Failure);
 
     /// <summary>Says what a directory holds, without changing it: an empty one would become a new store.</summary>
-    /// <param name="directory">A directory on that disk; empty, the default: the disk's own.</param>
+    /// <param name="directory">A directory on that disk. Default: the disk's root directory.</param>
     /// <exception cref="DiskException">The directory cannot be read.</exception>
     public static async Task<DirectoryContent> InspectAsync(IDisk disk, string directory = "")
     {
@@ -70,13 +70,13 @@ public sealed class NodeStorage : INodeStorage
     }
 
     /// <summary>
-    /// Opens a data directory, making a new store if it is empty or does not exist. What was written before and
-    /// survived is durable on return. The disk stays the caller's: dispose it after this.
+    /// Opens a data directory, making a new store if it is empty or does not exist. All recovered data is durable on
+    /// return. The caller still owns the disk, and disposes it after the storage.
     /// </summary>
     /// <exception cref="DiskException">The directory is in use, holds other files, or the disk failed.</exception>
-    /// <exception cref="CorruptionException">What is there is not what was written; nothing was repaired.</exception>
+    /// <exception cref="CorruptionException">The stored data is damaged; nothing was repaired.</exception>
     /// <exception cref="UnsupportedFileVersionException">A newer program wrote it.</exception>
-    /// <exception cref="OutdatedFileVersionException">A program wrote it that is too old.</exception>
+    /// <exception cref="OutdatedFileVersionException">The program that wrote it is too old.</exception>
     public static async Task<NodeStorage> OpenAsync(IDisk disk, NodeStorageOptions options)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -131,7 +131,7 @@ public sealed class NodeStorage : INodeStorage
         _gate.Enter();
         try
         {
-            // The next segment, the one that is made ahead, and one for the live records of old segments.
+            // The log needs three segments: the next one, a prepared one, and one for carried records.
             return await _disk.MeasureSpaceAsync() is { } space
                 ? new StorageSpace(space.FreeBytes, space.TotalBytes, 3L * _segmentBytes) : null;
         }
@@ -153,12 +153,12 @@ public sealed class NodeStorage : INodeStorage
     public ValueTask RetireReplicaAsync(GroupId group, ReplicaId replica) => _journal.RetireReplicaAsync(group, replica);
 
     /// <inheritdoc/>
-    /// <remarks>The lock on the data directory rules it out.</remarks>
+    /// <remarks>The lock on the data directory keeps other processes from opening it.</remarks>
     public bool NeedsConfirming => false;
 
     public ValueTask ConfirmAsync()
     {
-        _gate.ThrowIfClosed(); // The directory's lock is released only after that.
+        _gate.ThrowIfClosed(); // The directory's lock is released only after the gate has closed.
         return ValueTask.CompletedTask;
     }
 
@@ -254,7 +254,7 @@ public sealed class NodeStorage : INodeStorage
             await _journal.DrainAsync();
             await _log.SettleAsync();
         }
-#pragma warning disable CA1031 // Whatever it is, closing must go on, to free the directory's lock.
+#pragma warning disable CA1031 // Closing must continue after any failure, to release the directory's lock.
         catch (Exception failure)
 #pragma warning restore CA1031
         {

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>The file that tells which store a data directory holds, and the making of a new store.</summary>
+/// <summary>Reads the identity file of a data directory, and creates new stores.</summary>
 internal static class StoreIdentity
 {
     private const int Version = 1;
@@ -21,7 +21,9 @@ internal static class StoreIdentity
         return new StoreId(new Guid(header.AsSpan(FileHeader.OwnOffset, 16)));
     }
 
-    /// <summary>Makes durable what a process that was killed may have left only in the system's memory.</summary>
+    /// <summary>
+    /// Flushes the identity and the directories, which a killed process may have left only in the page cache.
+    /// </summary>
     public static async ValueTask FlushAsync(IDisk disk)
     {
         await using (IDiskFile file = await disk.OpenAsync(DataDirectory.IdentityFile, create: false))
@@ -46,7 +48,7 @@ internal static class StoreIdentity
         const string temporary = DataDirectory.IdentityFile + DataDirectory.TemporarySuffix;
         await using (IDiskFile file = await disk.OpenAsync(temporary, create: true))
             await file.WriteAndFlushAsync(0, header);
-        await disk.FlushDirectoryAsync(""); // The directories, before the identity that vouches for them.
+        await disk.FlushDirectoryAsync(""); // The directories must be durable before the identity is.
         await disk.RenameAsync(temporary, DataDirectory.IdentityFile);
         await disk.FlushDirectoryAsync("");
     }

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Counts the work on files that goes on beside the journal's turn. So a storage that is closed can let the disk calls
-/// under way end, and be sure that no other follows.
+/// Counts the file operations that run outside the journal's turn. A closing storage uses it to wait for running disk
+/// calls and to refuse new ones.
 /// </summary>
 internal sealed class ActivityGate
 {
@@ -37,7 +37,7 @@ internal sealed class ActivityGate
         }
     }
 
-    /// <summary>Call it after every wait within longer work.</summary>
+    /// <summary>Throws if the storage is closed. A long operation calls this after every wait.</summary>
     public void ThrowIfClosed()
     {
         if (_closed) ThrowClosed();

@@ -15,7 +15,7 @@ internal static class DataDirectory
     public static async ValueTask<IAsyncDisposable> LockAsync(IDisk disk)
     {
         await disk.CreateDirectoryAsync("");
-        // Checked before the lock file is made, so that a directory of somebody else is left as it was.
+        // Checked before the lock file is made, so that another program's directory stays unchanged.
         await RefuseForeignAsync(disk, "", IsOurs);
         return await disk.LockAsync(LockFile);
     }
@@ -43,7 +43,7 @@ internal static class DataDirectory
             + "or a store's own, or move that file elsewhere.");
     }
 
-    /// <summary>The names in a directory, without those that operating systems put into any.</summary>
+    /// <summary>The names in a directory, except for the operating system's own files.</summary>
     public static async ValueTask<IReadOnlyList<string>> ListAsync(IDisk disk, string directory) =>
         [.. (await disk.ListAsync(directory)).Where(name => !SystemFiles.Contains(name))];
 

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>Turns what the system reports into a <see cref="DiskException"/> that says what to do.</summary>
+/// <summary>Turns an error of the operating system into a <see cref="DiskException"/> that says what to do.</summary>
 internal static class DiskErrors
 {
     private const int WindowsError = unchecked((int)0x80070000);
@@ -33,8 +33,7 @@ internal static class DiskErrors
         Describe(FromCode(OperatingSystem.IsWindows() ? WindowsError | error : error), operation, path,
             Marshal.GetPInvokeErrorMessage(error), null);
 
-    /// <summary>For a file system that cannot flush: nothing that is written there is ever known to be
-    /// durable.</summary>
+    /// <summary>The error for a file system that cannot flush, where no write is ever known to be durable.</summary>
     public static DiskException CannotFlush(string operation, string path) => new(DiskFailure.Io, path,
         $"Cannot {operation} {path}: its file system cannot say when bytes are on the disk. Put the data directory on "
         + "another file system, such as ext4, XFS, APFS or NTFS.");

@@ -38,13 +38,13 @@ internal sealed class DiskThread
             }
             catch (Exception exception)
             {
-                completion.SetException(exception); // A defect: told to the caller as it is.
+                completion.SetException(exception); // A bug: the caller gets the exception unchanged.
             }
         });
         return completion.Task;
     }
 
-    /// <summary>Ends the thread after everything queued.</summary>
+    /// <summary>Ends the thread once all queued calls have run.</summary>
     public Task StopAsync()
     {
         lock (_lock)

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Storage;
 
 /// <summary>
 /// The first 64 bytes of every file of a store: magic (8), version (4), checksum of these 64 bytes (4, counted as
-/// zero), and 48 bytes of the file's own. Magic, version and checksum keep their places in all versions.
+/// zero), and 48 bytes that depend on the kind of file. Magic, version and checksum keep their places in all versions.
 /// </summary>
 internal static class FileHeader
 {
@@ -15,7 +15,7 @@ internal static class FileHeader
     private const int VersionOffset = 8;
     private const int ChecksumOffset = 12;
 
-    /// <summary>Completes a header whose own bytes are filled in.</summary>
+    /// <summary>Adds magic, version and checksum to a header whose other bytes are filled in.</summary>
     public static void Seal(Span<byte> header, ReadOnlySpan<byte> magic, int version)
     {
         magic.CopyTo(header);
@@ -24,8 +24,10 @@ internal static class FileHeader
         BinaryPrimitives.WriteUInt32LittleEndian(header[ChecksumOffset..], Crc32C.Compute(header[..Bytes]));
     }
 
-    /// <summary>Throws unless these are an undamaged header of a version from <paramref name="oldest"/> to
-    /// <paramref name="understood"/>.</summary>
+    /// <summary>
+    /// Throws unless the bytes are an undamaged header of a version from <paramref name="oldest"/> to
+    /// <paramref name="understood"/>.
+    /// </summary>
     public static void Check(
         string path, ReadOnlySpan<byte> header, ReadOnlySpan<byte> magic, int oldest, int understood)
     {
@@ -44,7 +46,7 @@ internal static class FileHeader
     }
 }
 
-/// <summary>Makes the exception for a file that is not what was written.</summary>
+/// <summary>Makes the exception for a damaged file.</summary>
 internal static class Corruption
 {
     public static CorruptionException Found(string path, long offsetBytes, string what) => new(path, offsetBytes,

@@ -5,8 +5,8 @@ namespace Orleans.Raft.Storage;
 /// <summary>A directory of the machine's file system. Dispose it after the storage that uses it.</summary>
 /// <remarks>
 /// Three threads make the system calls: one serves files opened as <c>*.log</c>, one snapshot files, and one everything
-/// else, so that neither preparing segments nor flushing directories delays the log, and a large snapshot does not
-/// delay the next segment. On Unix only their owner can read the files and directories that are made here.
+/// else. So neither preparing segments nor flushing directories delays the log, and a large snapshot does not delay the
+/// next segment. On Unix only their owner can read the files and directories that are made here.
 /// </remarks>
 public sealed class LocalDisk : IDisk
 {
@@ -17,7 +17,7 @@ public sealed class LocalDisk : IDisk
     private readonly DiskThread _otherThread;
 
     /// <param name="directory">Need not exist; it is made when the storage is opened.</param>
-    /// <param name="options">Null: the defaults.</param>
+    /// <param name="options">Null for the defaults.</param>
     public LocalDisk(string directory, LocalDiskOptions? options = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
@@ -105,7 +105,7 @@ public sealed class LocalDisk : IDisk
 
     public ValueTask<DiskSpace?> MeasureSpaceAsync() => Other("measure the free space of", "", DiskSpace? () =>
     {
-        // DriveInfo takes no network path of Windows, and some virtual file systems report a size of 0.
+        // DriveInfo does not accept Windows network paths, and some virtual file systems report a size of 0.
         if (_root.StartsWith(@"\\", StringComparison.Ordinal)) return null;
         var drive = new DriveInfo(_root);
         return drive.TotalSize is > 0 and long total ? new DiskSpace(drive.AvailableFreeSpace, total) : null;

@@ -4,8 +4,9 @@ namespace Orleans.Raft.Storage;
 public sealed record LocalDiskOptions
 {
     /// <summary>
-    /// Default true. False acknowledges what the operating system has only cached: a crash of the machine (not of the
-    /// process) then loses acknowledged writes and can break the cluster's safety. For trials and throw-away data only.
+    /// Whether writes are flushed to the disk. Default true. If false, writes are acknowledged while they are only in
+    /// the operating system's cache. A crash of the machine (not of the process) then loses acknowledged writes and can
+    /// break the cluster's safety. Use false only for trials and throw-away data.
     /// </summary>
     public bool FlushToDisk { get; init; } = true;
 }

@@ -23,7 +23,7 @@ internal static class OwnerOnly
         else Directory.CreateDirectory(path, ReadWriteAndEnter);
     }
 
-    // The mode is given as the file is made: one that is set later leaves a moment in which others can open the file.
+    // Set the mode when creating the file. Otherwise other users could open the file until the mode is set.
     private static void Create(string path, FileMode mode)
     {
         var options = new FileStreamOptions

@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What the BCL cannot do on Windows: flush a file and report every error.</summary>
+/// <summary>Flushes a file on Windows and reports every error, which the BCL cannot do.</summary>
 internal static partial class WindowsSystemCalls
 {
     /// <summary>Makes a file's bytes and metadata durable.</summary>

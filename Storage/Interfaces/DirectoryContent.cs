@@ -2,12 +2,14 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What a directory holds. Files that operating systems put into any directory, such as <c>lost+found</c>, do
-/// not count.</summary>
+/// <summary>
+/// The kind of content in a directory. Files that operating systems put into any directory, such as <c>lost+found</c>,
+/// do not count.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DirectoryContent
 {
-    /// <summary>Nothing, or it does not exist: a new store can be made here.</summary>
+    /// <summary>The directory is empty or does not exist, so a new store can be made here.</summary>
     Nothing,
 
     /// <summary>A store, which may be damaged.</summary>

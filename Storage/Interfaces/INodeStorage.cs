@@ -22,17 +22,17 @@ public interface INodeStorage : IAsyncDisposable
     /// <summary>Replaces the formation record, durably; throws if there is none yet.</summary>
     ValueTask RewriteFormationAsync(ReadOnlyMemory<byte> formation);
 
-    /// <summary>What is stored of each group, in the order of their ids. Groups whose replica was removed are among
-    /// them.</summary>
+    /// <summary>
+    /// The stored state of each group, sorted by group id. Includes groups whose replica was removed.
+    /// </summary>
     IReadOnlyList<StoredReplica> Replicas { get; }
 
-    /// <summary>What is stored of one group. If that is nothing, the answer names neither a replica nor a removed
-    /// one.</summary>
+    /// <summary>The stored state of one group. If nothing is stored, both replica ids in the result are none.</summary>
     StoredReplica FindReplica(GroupId group);
 
     /// <summary>
-    /// Opens the only valid handle to a replica's storage. An older handle to the same group is fenced first: what it
-    /// has submitted is written and is part of what is recovered; what it submits later is dropped.
+    /// Opens the only valid handle to a replica's storage. An older handle to the same group is fenced first. Its
+    /// earlier writes are completed and become part of the recovered state; its later writes are dropped.
     /// </summary>
     /// <exception cref="ReplicaRefusedException">The replica was removed from this node, or another replica of the
     /// group has its state here. Nothing was changed, and no handle was fenced.</exception>
@@ -56,10 +56,13 @@ public interface INodeStorage : IAsyncDisposable
     /// ask <see cref="ConfirmAsync"/> first. False where a lock rules that out.</summary>
     bool NeedsConfirming { get; }
 
-    /// <summary>Completes when it is certain that at some moment after the call this was still the only valid opening
-    /// of the node's storage. Calls that wait at the same time share one question.</summary>
-    /// <exception cref="FencedException">Another opening has taken over: no read that waits for this may be
-    /// answered.</exception>
+    /// <summary>
+    /// Confirms that no other process had opened the node's storage, as of some moment after the call. Calls that wait
+    /// at the same time share one check.
+    /// </summary>
+    /// <exception cref="FencedException">
+    /// Another process has opened the storage. The reads that wait for this check must not be answered.
+    /// </exception>
     ValueTask ConfirmAsync();
 
     /// <summary>
@@ -73,25 +76,28 @@ public interface INodeStorage : IAsyncDisposable
     /// <summary>Why the storage stopped for good; null while it works. Cheap: nodes read it with every tick.</summary>
     Exception? Failure { get; }
 
-    /// <summary>How long the storage has owed an answer: to the flush under way, or to the question of
-    /// <see cref="ConfirmAsync"/> if that has taken longer. Zero if nothing is under way. Cheap: nodes read it with
-    /// every tick.</summary>
+    /// <summary>
+    /// How long the current flush or the current check of <see cref="ConfirmAsync"/> has taken, whichever is longer.
+    /// Zero if neither is running. Cheap: nodes read it with every tick.
+    /// </summary>
     TimeSpan StalledFor { get; }
 
-    /// <summary>What does not answer while <see cref="StalledFor"/> grows, and why: a text for people, without secrets.
-    /// Null if nothing is under way, or if it is the node's own disk.</summary>
+    /// <summary>
+    /// Describes what the storage waits for while <see cref="StalledFor"/> grows, and why. The text is for people and
+    /// holds no secrets. Null if the storage is not waiting, or waits for the node's own disk.
+    /// </summary>
     string? WaitsFor => null;
 
     /// <summary>The longest flush of the last minute, including one that is under way.</summary>
     TimeSpan SlowestFlush => StalledFor;
 
     /// <summary>Measures the space that is left; null if this storage cannot tell.</summary>
-    /// <exception cref="IOException">The disk did not answer the question.</exception>
+    /// <exception cref="IOException">The disk could not report its free space.</exception>
     /// <exception cref="FencedException">The storage is closed.</exception>
     ValueTask<StorageSpace?> MeasureSpaceAsync() => default;
 }
 
-/// <summary>What is stored of one group.</summary>
+/// <summary>The stored state of one group.</summary>
 /// <param name="Replica">The replica whose state is stored; none if there is none.</param>
 /// <param name="Removed">The highest id of a removed replica; none if none was removed.</param>
 /// <param name="Snapshot">The recorded snapshot; null if there is none.</param>
@@ -113,5 +119,7 @@ public sealed record StorageStatus(
     long LogBytes, long LiveBytes, int SnapshotFiles, TimeSpan StalledFor, Exception? Failure);
 
 /// <summary>The space of a node's storage.</summary>
-/// <param name="LogReserveBytes">The free bytes that the log needs to go on and to give up its old files.</param>
+/// <param name="LogReserveBytes">
+/// The free bytes that the log needs to keep writing and to release its old files.
+/// </param>
 public readonly record struct StorageSpace(long FreeBytes, long TotalBytes, long LogReserveBytes);

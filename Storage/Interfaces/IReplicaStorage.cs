@@ -19,13 +19,15 @@ public interface IReplicaStorage
     /// be read from any thread.</summary>
     bool IsCurrent { get; }
 
-    /// <summary>What was durable when this handle was opened. Read it before the first <see cref="Submit"/>, which
-    /// forgets it.</summary>
+    /// <summary>
+    /// The state that was durable when this handle was opened. Read it before the first <see cref="Submit"/>, which
+    /// discards it.
+    /// </summary>
     RecoveredReplica Recovered { get; }
 
     /// <summary>
     /// Queues a write. <paramref name="observer"/> is told once it is durable, or that the storage failed. It is told
-    /// nothing if the handle is fenced or the node crashes. What a fenced handle submits is dropped.
+    /// nothing if the handle is fenced or the node crashes. Writes submitted to a fenced handle are dropped.
     /// </summary>
     void Submit(PersistRequest request, IPersistenceObserver observer);
 
@@ -49,20 +51,23 @@ public interface IReplicaStorage
     SnapshotFile? Snapshot { get; }
 }
 
-/// <summary>Is told what became of a replica's writes. It is called during the journal's turn, and so must only take
-/// note, for example by posting to an inbox.</summary>
+/// <summary>
+/// Receives the outcome of a replica's writes. It is called during the journal's turn, so it must only record the
+/// outcome, for example by posting to an inbox.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPersistenceObserver
 {
     /// <summary>All writes up to this number are durable.</summary>
     void Persisted(ulong number);
 
-    /// <summary>The storage failed for good. Of the writes that were not reported as durable, it is not known which
-    /// are.</summary>
+    /// <summary>
+    /// The storage has failed permanently. Writes that were not reported as durable may or may not be durable.
+    /// </summary>
     void StorageFailed(Exception failure);
 }
 
-/// <summary>What a replica finds when its storage is opened.</summary>
+/// <summary>The state that a replica finds when its storage is opened.</summary>
 /// <param name="State">Hard state, the snapshot's last entry, and the entries after it.</param>
 /// <param name="Snapshot">The recorded snapshot file; null if none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -77,7 +82,7 @@ public sealed record SnapshotFile(GroupId Group, ReplicaId Replica, EntryId Last
 
 /// <summary>
 /// Writes one snapshot. If it is disposed before <see cref="FinishAsync"/>, or after that has failed, it leaves nothing
-/// behind. A failure of the disk here costs this snapshot and nothing else.
+/// behind. If the disk fails here, only this snapshot is lost.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotWriter : IAsyncDisposable

@@ -26,7 +26,7 @@ public sealed record NodeStorageOptions
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Deliberate bugs, for tests that must find them. None.</summary>
+    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
     /// <summary>Every problem of these options, in words; empty if there is none.</summary>

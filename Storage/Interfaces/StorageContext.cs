@@ -3,8 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What a node gives to the function that opens its storage; see <see cref="NodeStorage.OpenOwnedAsync"/> for
-/// the storage in a data directory.</summary>
+/// <summary>
+/// The settings that a node passes to the function that opens its storage; see <see cref="NodeStorage.OpenOwnedAsync"/>
+/// for the storage in a data directory.
+/// </summary>
 public sealed record StorageContext
 {
     /// <summary>Where all asynchronous work of the storage runs.</summary>
@@ -20,6 +22,6 @@ public sealed record StorageContext
 
     public required ILogger Logger { get; init; }
 
-    /// <summary>Deliberate bugs, for tests that must find them. None.</summary>
+    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 }

@@ -1,15 +1,17 @@
 namespace Orleans.Raft.Storage;
 
-/// <summary>The replica was opened again or removed, or its storage was closed: this handle can do nothing any
-/// more.</summary>
+/// <summary>
+/// The replica was opened again or removed, or its storage was closed: this handle can no longer be used.
+/// </summary>
 public sealed class FencedException(string message) : InvalidOperationException(message);
 
 /// <summary>The replica was removed from this node, or another replica of its group has its state here. Nothing was
 /// changed.</summary>
 public sealed class ReplicaRefusedException(string message) : InvalidOperationException(message);
 
-/// <summary>What is stored is not what was written. The message says where, and what to do. Nothing is ever repaired
-/// silently.</summary>
+/// <summary>
+/// Stored data is damaged. The message says where, and what to do. Nothing is ever repaired silently.
+/// </summary>
 public sealed class CorruptionException(string path, long offsetBytes, string message) : IOException(message)
 {
     public string Path { get; } = path;

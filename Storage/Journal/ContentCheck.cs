@@ -8,8 +8,9 @@ internal sealed class ContentCheck(SnapshotFile file)
     private long _checkedBytes;
     private uint _checksum;
 
-    /// <summary>Takes what was read. False if these are the last bytes, and the whole is not what was
-    /// written.</summary>
+    /// <summary>
+    /// Adds the bytes just read. False if they are the last bytes and the checksum of the whole content is wrong.
+    /// </summary>
     public bool Accepts(long offset, ReadOnlySpan<byte> bytes)
     {
         if (offset == 0) (_checkedBytes, _checksum) = (0, 0);

@@ -3,11 +3,11 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Decides when a journal's next batch begins, where a batch costs much whatever it holds, as a database's transaction
-/// does. Groups whose writes one batch made durable are answered at the same time, and soon write again. A batch that
-/// began with the first of them would hold few writes, and all others would wait for it and for the next one. So a
-/// batch waits for as many groups as were writing both when the last batch ended and when the one before it did. It
-/// never waits longer than the last one took. A group that writes alone never waits.
+/// Decides when a journal's next batch begins, for writers with a high fixed cost per batch, such as a database
+/// transaction. The groups of one batch are answered together, and soon write again. If the next batch began with the
+/// first of those writes, it would be nearly empty, and the other groups would wait for two batches. So the groups that
+/// are writing are counted at the end of each batch, and the next batch waits for the smaller of the last two counts.
+/// It never waits longer than the last batch took. A group that writes alone never waits.
 /// </summary>
 /// <param name="sync">The journal's lock.</param>
 /// <param name="limit">The longest wait.</param>
@@ -28,7 +28,7 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
     private long _batchBegan;
     private long _batchEnded;
 
-    // An empty queue is complete, too: there is nothing to wait with.
+    // An empty queue counts as gathered too, because there is no batch to delay.
     private bool IsGathered => _queuedGroups.Count >= _expectedGroups || _queuedGroups.Count == 0 || _mustNotWait
         || _isOver;
 
@@ -43,7 +43,7 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
             if (IsGathered) return null;
             var gathered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _gathered = gathered;
-            // Timers count whole milliseconds, and would end at once what is shorter.
+            // Timers count whole milliseconds, so a shorter wait would end at once.
             _timer = time.CreateTimer(
                 _ => gathered.TrySetResult(), null, WholeMilliseconds(left), Timeout.InfiniteTimeSpan);
             return gathered.Task;
@@ -58,7 +58,7 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
         if (IsGathered) _gathered?.TrySetResult();
     }
 
-    /// <summary>Takes note that the next batch takes all that is queued. Call it under the lock.</summary>
+    /// <summary>Records that the next batch has taken all queued requests. Call it under the lock.</summary>
     public void Taken()
     {
         _queuedGroups.Clear();
@@ -76,8 +76,10 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
         _gathered?.TrySetResult();
     }
 
-    /// <summary>Takes note of how many groups write now: those of the batch that has just ended, and those that have
-    /// come meanwhile.</summary>
+    /// <summary>
+    /// Counts the groups that are writing: those in the batch that has just ended, and those that queued a write
+    /// meanwhile.
+    /// </summary>
     public void Ended(List<JournalRequest> batch)
     {
         if (batch.TrueForAll(request => request.Kind == JournalRequestKind.Drain)) return; // Nothing was written.

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>Everything that is stored of a group except its entries.</summary>
+/// <summary>All stored state of a group except its entries.</summary>
 /// <param name="Incarnation">How often a replica of the group was opened here.</param>
 /// <param name="Replica">The replica whose state is stored; none if it was removed.</param>
 /// <param name="Removed">The highest replica id that was removed. Invariant: never falls; below

@@ -14,7 +14,7 @@ internal interface IBatchWriter
     /// <summary>The most bytes that one write may have, as <see cref="BytesOf"/> counts them.</summary>
     long MaxWriteBytes { get; }
 
-    /// <summary>Whether a batch is worth writing although nobody asks for anything.</summary>
+    /// <summary>Whether the writer needs a batch for its own work, even if no request is queued.</summary>
     bool HasWork { get; }
 
     /// <summary>The bytes that a write adds to a batch. May be called from any thread.</summary>
@@ -27,7 +27,7 @@ internal interface IBatchWriter
     /// later one.</summary>
     bool TryMakeRoom(in JournalRequest request);
 
-    /// <summary>What is stored of a group, the batch included; made empty if nothing is.</summary>
+    /// <summary>A group's stored state, including the current batch. Creates an empty state for a new group.</summary>
     JournalGroup GroupOf(GroupId group);
 
     /// <summary>Adds the formation record to the batch, in place of an earlier one.</summary>
@@ -38,13 +38,13 @@ internal interface IBatchWriter
     /// <param name="forgetsEntries">Whether all stored entries are forgotten.</param>
     void WriteMeta(GroupId group, in GroupMeta meta, bool forgetsEntries = false);
 
-    /// <summary>Adds entries to the batch, in place of all that are stored from the first one's index on.</summary>
+    /// <summary>Adds entries to the batch. They replace all stored entries from the first one's index on.</summary>
     void WriteEntries(GroupId group, ReadOnlySpan<LogEntry> entries);
 
-    /// <summary>Completes when the batch is durable, whole. Any failure is final: the journal ends.</summary>
-    /// <param name="stall">Is told what keeps the batch waiting, where that is known.</param>
+    /// <summary>Completes when the whole batch is durable. Any failure is final: the journal ends.</summary>
+    /// <param name="stall">Receives the reason why the batch is delayed, if that is known.</param>
     ValueTask WriteAsync(Stall stall);
 
-    /// <summary>Does what can wait until everyone who has something in the batch was told that it is durable.</summary>
+    /// <summary>Does the work that can wait until all requests of the batch have been answered.</summary>
     void TidyUp();
 }

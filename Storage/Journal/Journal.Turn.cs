@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>The turn: batches, one at a time, and the rules of what is stored.</summary>
+/// <summary>The journal's turn: it writes one batch at a time, and decides what each request stores.</summary>
 internal sealed partial class Journal
 {
     // Only the turn uses these.
@@ -18,7 +18,7 @@ internal sealed partial class Journal
             {
                 await WriteBatchAsync();
             }
-#pragma warning disable CA1031 // Whatever it is, it is final: what is stored now is not known.
+#pragma warning disable CA1031 // Every failure is final, because the stored state is now unknown.
             catch (Exception failure)
 #pragma warning restore CA1031
             {
@@ -31,7 +31,7 @@ internal sealed partial class Journal
         }
     }
 
-    /// <summary>False, and the turn ends, if there is nothing to do.</summary>
+    /// <summary>Takes the queued requests. Returns false and ends the turn if there is nothing to do.</summary>
     private async ValueTask<bool> TakeQueuedAsync()
     {
         if (_pending.Count == 0 && _gathering?.Begin() is { } gathered) await gathered;
@@ -44,7 +44,7 @@ internal sealed partial class Journal
         return false;
     }
 
-    /// <summary>Call it under the lock.</summary>
+    /// <summary>Moves the queued requests to the turn's own queue. Call it under the lock.</summary>
     private void MoveQueued()
     {
         foreach (JournalRequest request in _queue) _pending.Enqueue(request);
@@ -61,13 +61,13 @@ internal sealed partial class Journal
             if (TryCompose(request)) _inFlight.Add(request);
         }
         await _writer.WriteAsync(Stall);
-        if (_ended is not null) return; // Whatever became of the batch, nobody may be told that it is durable.
+        if (_ended is not null) return; // Once the journal has ended, no batch may be reported as durable.
         _gathering?.Ended(_inFlight);
         Complete();
         _writer.TidyUp();
     }
 
-    /// <summary>Checks a request, then adds to the batch what it changes. False if the request was refused.</summary>
+    /// <summary>Checks a request, then adds its changes to the batch. False if the request was refused.</summary>
     private bool TryCompose(in JournalRequest request)
     {
         switch (request.Kind)
@@ -114,7 +114,7 @@ internal sealed partial class Journal
 
     private void ComposeSnapshot(JournalGroup group, SnapshotFile taken)
     {
-        // A newer one may have been installed while this one was being written.
+        // A newer snapshot may have been installed while this one was being written.
         if (group.Meta.Snapshot is { } recorded && taken.Last.Index <= recorded.Last.Index) return;
         _writer.WriteMeta(group.Group, group.Meta with { Snapshot = taken });
     }
@@ -142,7 +142,7 @@ internal sealed partial class Journal
         return true;
     }
 
-    /// <summary>Tells everyone who has something in the batch that it is durable.</summary>
+    /// <summary>Reports every request of the batch as durable.</summary>
     private void Complete()
     {
         for (int i = 0; i < _inFlight.Count; i++)
@@ -152,7 +152,7 @@ internal sealed partial class Journal
             {
                 case JournalRequestKind.Persist:
                     if (request.Snapshot is { } installed) TellRecorded(installed);
-                    // Writes complete in order, so a replica's last one of a batch speaks for the others.
+                    // Writes complete in order, so reporting a replica's last write covers its earlier ones.
                     bool isLast = i + 1 == _inFlight.Count || _inFlight[i + 1].Observer != request.Observer;
                     if (isLast && request.Replica!.IsCurrent) TellPersisted(request);
                     break;
@@ -191,7 +191,7 @@ internal sealed partial class Journal
         {
             request.Observer!.Persisted(request.Persist!.Number);
         }
-#pragma warning disable CA1031 // Whatever it is: the replica missed what it waits for and must stop; the others go on.
+#pragma warning disable CA1031 // After any exception this replica has missed a completion and must stop. Others go on.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
@@ -207,8 +207,10 @@ internal sealed partial class Journal
         write.Replica.Tell(write.Observer, reason, _options.Logger);
     }
 
-    /// <summary>Refuses everything that is in flight or queued, then ends the turn. What was in flight may be durable
-    /// or not: nobody is told that it is.</summary>
+    /// <summary>
+    /// Refuses all requests that are in flight or queued, then ends the turn. Requests in flight may or may not be
+    /// durable; none is reported as durable.
+    /// </summary>
     private void RefuseAll(Exception reason)
     {
         while (true)

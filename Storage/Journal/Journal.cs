@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// The one journal of a node, shared by all its groups, wherever its batches are written. Requests may be queued from
-/// any thread. One turn at a time, on the scheduler, takes all that is queued, has it written as one batch, tells
-/// everyone concerned, and goes on with what has come meanwhile.
+/// A node's journal, on a disk or in a database, shared by all its groups. Any thread may queue requests. One turn at a
+/// time runs on the scheduler. It writes all queued requests as one batch, answers them, and continues with the
+/// requests that arrived meanwhile.
 /// </summary>
 internal sealed partial class Journal
 {
@@ -27,7 +27,7 @@ internal sealed partial class Journal
     private volatile Exception? _ended;
     private volatile byte[]? _formation;
 
-    /// <param name="stored">What the writer holds already.</param>
+    /// <param name="stored">The groups that the writer has already stored.</param>
     /// <param name="formation">The formation record that is stored; null if there is none.</param>
     public Journal(IBatchWriter writer, SnapshotRegister snapshots, JournalOptions options,
         IEnumerable<JournalGroup> stored, byte[]? formation)
@@ -58,10 +58,10 @@ internal sealed partial class Journal
     /// <summary>How long the batch under way has taken.</summary>
     public Stall Stall { get; }
 
-    /// <summary>Is told, once, why the journal ended.</summary>
+    /// <summary>Called once when the journal ends, with the reason.</summary>
     public Action<Exception>? OnEnd { get; init; }
 
-    /// <summary>The groups of which something is stored, in order.</summary>
+    /// <summary>The groups that have stored state, sorted by id.</summary>
     public IReadOnlyList<GroupId> Groups
     {
         get
@@ -138,8 +138,8 @@ internal sealed partial class Journal
     }
 
     /// <summary>
-    /// Ends the journal; the first reason counts. Nothing that is not durable yet is acknowledged any more. After a
-    /// failure all observers are told. After a <see cref="FencedException"/> they are not, as if the process had died.
+    /// Ends the journal; only the first reason is kept. No further write is acknowledged. After a failure all observers
+    /// are told. After a <see cref="FencedException"/> they are not, as if the process had died.
     /// </summary>
     public void End(Exception reason)
     {
@@ -165,10 +165,10 @@ internal sealed partial class Journal
             _options.Logger.Failed(reason, _writer.Description);
             foreach (ReplicaStorage handle in handles) handle.Tell(handle.Observer, reason, _options.Logger);
         }
-        if (isTurnFree) RefuseAll(reason); // Else the turn under way does.
+        if (isTurnFree) RefuseAll(reason); // Otherwise the running turn refuses them.
     }
 
-    /// <summary>Completes when the journal has ended and its last turn, too.</summary>
+    /// <summary>Completes when the journal has ended and its last turn has finished.</summary>
     public Task QuietAsync() => _quiet.Task;
 
     private static void RequireId(ReplicaId id)
@@ -191,7 +191,7 @@ internal sealed partial class Journal
         return completion.Task;
     }
 
-    /// <summary>Call it under the lock. True if the caller must start a turn.</summary>
+    /// <summary>Queues a request. Call it under the lock. True if the caller must start a turn.</summary>
     private bool Add(in JournalRequest request)
     {
         _queue.Add(request);

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// What a journal holds of one group, the batch that is being composed included: what a restart would find. Only the
-/// journal's turn uses it. Entries share their payloads with the core.
+/// One group's state in a journal, as a restart would find it once the current batch is written. Only the journal's
+/// turn uses it. Entries share their payloads with the core.
 /// </summary>
 internal abstract class JournalGroup(GroupId group)
 {
@@ -23,7 +23,7 @@ internal abstract class JournalGroup(GroupId group)
     public RecoveredReplica ToRecovered() => new(
         new RaftState(Meta.HardState, Meta.Snapshot?.Last ?? EntryId.Zero, Entries.Items.ToArray()), Meta.Snapshot);
 
-    /// <summary>Says why a write would damage what is stored; null if it may be made.</summary>
+    /// <summary>Says why a write would damage the stored state; null if the write is safe.</summary>
     /// <param name="install">The snapshot that the write installs; null if none.</param>
     public string? ProblemOf(SnapshotFile? install, ReadOnlySpan<LogEntry> entries)
     {
@@ -44,7 +44,7 @@ internal abstract class JournalGroup(GroupId group)
         else Entries.RemoveThrough(SnapshotIndex);
     }
 
-    /// <summary>Stores entries in place of all from the first one's index on.</summary>
+    /// <summary>Stores entries. They replace all stored entries from the first one's index on.</summary>
     /// <returns>The entries that were stored: those that the snapshot covers already are left out.</returns>
     protected ReadOnlySpan<LogEntry> ReplaceEntries(ReadOnlySpan<LogEntry> entries)
     {

@@ -13,9 +13,9 @@ internal sealed record JournalOptions
 
     public required ILogger Logger { get; init; }
 
-    /// <summary>How long a batch may wait for groups that were writing just before; zero: it never waits.</summary>
+    /// <summary>How long a batch may wait for groups that were writing just before. If zero, it never waits.</summary>
     public TimeSpan GatherLimit { get; init; }
 
-    /// <summary>Deliberate bugs, for tests that must find them. None.</summary>
+    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
     public FaultPoints Faults { get; init; }
 }

@@ -25,7 +25,7 @@ internal enum JournalRequestKind
 
 /// <summary>One thing that a <see cref="Journal"/> is asked to make durable.</summary>
 /// <param name="Snapshot">The finished snapshot that the write installs, or that is to be recorded.</param>
-/// <param name="Retired">The replica to remove, and all of its group with a lower id.</param>
+/// <param name="Retired">The replica to remove. Replicas of its group with a lower id are removed too.</param>
 /// <param name="Completion">Completes with the request. Null for writes: their observer is told instead.</param>
 internal readonly record struct JournalRequest(
     JournalRequestKind Kind, ReplicaStorage? Replica = null, PersistRequest? Persist = null,

@@ -4,8 +4,7 @@ namespace Orleans.Raft.Storage;
 
 /// <summary>
 /// Which replica of each group has its state in a storage, which replicas were removed, and which handle is valid. It
-/// tells what will hold once everything queued is written: a request that is queued next comes after all that. Used
-/// under the journal's lock.
+/// already reflects all queued requests, because a new request is written after them. Used under the journal's lock.
 /// </summary>
 internal sealed class ReplicaRegister(FaultPoints faults)
 {
@@ -17,7 +16,7 @@ internal sealed class ReplicaRegister(FaultPoints faults)
     /// <summary>The replica of a group whose state is stored, and the highest one that was removed.</summary>
     public (ReplicaId Replica, ReplicaId Removed) IdentityOf(GroupId group) => _identities.GetValueOrDefault(group);
 
-    /// <summary>Takes over what is stored when the storage is opened.</summary>
+    /// <summary>Records a group's stored replica ids when the storage is opened.</summary>
     public void Recover(GroupId group, ReplicaId replica, ReplicaId removed) => _identities[group] = (replica, removed);
 
     /// <summary>Makes a handle the only valid one of its group; an older one is fenced.</summary>
@@ -38,8 +37,9 @@ internal sealed class ReplicaRegister(FaultPoints faults)
         _handles[group] = handle;
     }
 
-    /// <summary>Removes a replica and all of its group with a lower id, for good; the handle to such a one is
-    /// fenced.</summary>
+    /// <summary>
+    /// Permanently removes a replica and all replicas of its group with a lower id, and fences their handle.
+    /// </summary>
     public void Retire(GroupId group, ReplicaId id)
     {
         (ReplicaId stored, ReplicaId removed) = IdentityOf(group);

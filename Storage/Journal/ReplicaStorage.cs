@@ -33,8 +33,10 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
     /// <summary>Whether a newer handle exists, the replica was removed, or the storage was closed.</summary>
     internal bool IsFenced => _fenced;
 
-    /// <summary>Why queued requests of this handle must not be written; null if they may. A fenced handle's requests
-    /// may: they were queued before it was fenced.</summary>
+    /// <summary>
+    /// Why this handle's queued requests must not be written; null if they may be. Fencing does not set it, because
+    /// requests queued before the fencing are still written.
+    /// </summary>
     internal Exception? Refusal => _stopped;
 
     /// <summary>The observer of the last write; it is told of a failure even when nothing is under way.</summary>
@@ -46,7 +48,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         ArgumentNullException.ThrowIfNull(observer);
         journal.RequireSize(request);
         RequireContiguous(request.Entries.Span);
-        _recovered = null; // The core has taken it over. Kept here, it would outlive every compaction.
+        _recovered = null; // The core has it now. This reference would keep compacted entries in memory.
         SnapshotFile? installed = null;
         if (request.Snapshot is { } last && !_fenced)
         {
@@ -133,7 +135,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         for (int i = 0; i < entries.Length; i++)
         {
             Invariant.Require(entries[i].Index.Value == entries[0].Index.Value + (ulong)i && entries[i].Index.Value > 0,
-                $"entry {entries[i].Index} stands at place {i} after {entries[0].Index}");
+                $"entry {entries[i].Index} is at position {i} after {entries[0].Index}");
         }
     }
 

@@ -17,7 +17,9 @@ internal abstract class SnapshotRegister
     {
         public SnapshotFile File => file;
 
-        /// <summary>Whether the journal names it. Invariant: of a group's snapshots at most one.</summary>
+        /// <summary>
+        /// Whether the journal names this snapshot. Invariant: true for at most one snapshot of a group.
+        /// </summary>
         public bool IsRecorded { get; set; }
 
         public int Readers { get; set; }
@@ -32,7 +34,7 @@ internal abstract class SnapshotRegister
         }
     }
 
-    /// <summary>Guards this register and what a derived one adds to it.</summary>
+    /// <summary>Guards the state of this class and of derived classes.</summary>
     protected Lock Sync { get; } = new();
 
     /// <summary>The snapshot that the journal names for a group; null if there is none.</summary>
@@ -62,15 +64,17 @@ internal abstract class SnapshotRegister
         }
     }
 
-    /// <summary>The journal durably names this snapshot: the one that it named before and all older ones are no longer
-    /// needed.</summary>
+    /// <summary>
+    /// Called once the journal has durably recorded this snapshot. Releases the previously recorded snapshot and all
+    /// older ones.
+    /// </summary>
     public void Recorded(SnapshotFile file)
     {
         List<Kept> unneeded;
         lock (Sync)
         {
             List<Kept> all = KeptOf(file.Group);
-            // One that ends with the same entry is kept: a write in the queue may install it.
+            // A snapshot that ends with the same entry is kept: a write in the queue may install it.
             unneeded = all.FindAll(kept =>
                 kept.File != file && (kept.IsRecorded || kept.File.Last.Index < file.Last.Index));
             all.RemoveAll(unneeded.Contains);
@@ -80,8 +84,7 @@ internal abstract class SnapshotRegister
         foreach (Kept kept in unneeded) Remove(kept.File);
     }
 
-    /// <summary>The journal durably says that these replicas were removed: their snapshots are no longer
-    /// needed.</summary>
+    /// <summary>Called once the removal of these replicas is durable. Releases their snapshots.</summary>
     public void Retire(GroupId group, ReplicaId removed)
     {
         List<Kept> unread;
@@ -98,7 +101,7 @@ internal abstract class SnapshotRegister
     public abstract ValueTask<ISnapshotWriter> CreateAsync(ReplicaStorage replica, EntryId last);
 
     /// <summary>Opens a finished snapshot, which stays readable until the reader is disposed.</summary>
-    /// <exception cref="DiskException">A newer one has replaced it.</exception>
+    /// <exception cref="DiskException">A newer snapshot has replaced it.</exception>
     public abstract ValueTask<ISnapshotReader> OpenAsync(SnapshotFile file);
 
     /// <summary>Begins to remove a snapshot's content.</summary>
@@ -107,14 +110,15 @@ internal abstract class SnapshotRegister
     /// <summary>Where a snapshot's content is, for messages.</summary>
     protected abstract string PlaceOf(SnapshotFile file);
 
-    /// <summary>Takes over the snapshot that the journal names for a group when the storage is opened.</summary>
+    /// <summary>Registers the snapshot that the journal names for a group when the storage is opened.</summary>
     protected void Recover(SnapshotFile recorded)
     {
         lock (Sync) _kept[recorded.Group] = [new Kept(recorded) { IsRecorded = true }];
     }
 
-    /// <summary>Takes in a finished snapshot. False if nobody needs it: a newer one is recorded by now, or it is here
-    /// already.</summary>
+    /// <summary>
+    /// Registers a finished snapshot. False if nobody needs it: a newer one is recorded by now, or it is here already.
+    /// </summary>
     protected bool TryAdd(SnapshotFile file)
     {
         lock (Sync)

@@ -1,21 +1,22 @@
 namespace Orleans.Raft.Storage;
 
-/// <summary>For how long a disk or a database has owed an answer, and why. May be read from any thread.</summary>
+/// <summary>Tracks how long a disk or a database is taking to answer, and why. May be read from any thread.</summary>
 internal sealed class Stall(TimeProvider time)
 {
     // The longest wait that ended in each second of the last minute. Guarded by itself.
     private readonly (long Second, TimeSpan Longest)[] _seconds = new (long, TimeSpan)[60];
 
-    // One more than the time of the question; 0 if no answer is owed.
+    // The timestamp at which the wait began, plus one; 0 if there is no wait.
     private long _since;
     private volatile string? _trouble;
 
-    /// <summary>Zero if no answer is owed.</summary>
+    /// <summary>The length of the current wait; zero if there is none.</summary>
     public TimeSpan Length =>
         Interlocked.Read(ref _since) is not 0 and var since ? time.GetElapsedTime(since - 1) : TimeSpan.Zero;
 
-    /// <summary>What the database said instead of an answer, or that it could not be reached; null if no answer is
-    /// owed, or the reason is not known.</summary>
+    /// <summary>
+    /// The database's error, or a note that it is unreachable. Null if there is no wait, or its reason is unknown.
+    /// </summary>
     public string? Trouble
     {
         get => _trouble;

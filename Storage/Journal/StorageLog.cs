@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What this component writes to the program's log.</summary>
+/// <summary>The log messages of this component.</summary>
 internal static partial class StorageLog
 {
     [LoggerMessage(1, LogLevel.Information,

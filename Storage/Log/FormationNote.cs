@@ -4,8 +4,8 @@ using System.ComponentModel;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Bytes in front of a formation record that version 0.1.0 does not know: magic (4), whether the note is binding (1),
-/// length (4), content.
+/// A note in front of a formation record, for data that version 0.1.0 does not know. Its layout is magic (4), whether
+/// the note is binding (1), length (4), content.
 /// </summary>
 /// <remarks>
 /// Version 0.1.0 refuses unknown files, kinds of record and fields, but it reads only the last formation record of its

@@ -34,7 +34,7 @@ internal static class FormationSearch
             await file.ReadAsync(0, content);
             return content;
         }
-        // The log has removed this segment meanwhile, because it needs nothing of it.
+        // The log has removed this segment meanwhile, because it no longer needs it.
         catch (DiskException failure) when (failure.Failure == DiskFailure.NotFound)
         {
             return [];

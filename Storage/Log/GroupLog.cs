@@ -3,10 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What the log holds of one group, and in which segments.</summary>
+/// <summary>One group's state in the log, and the segments that hold it.</summary>
 internal sealed class GroupLog(GroupId group) : JournalGroup(group)
 {
-    /// <summary>Invariant: contiguous, oldest first, together all of the entries.</summary>
+    /// <summary>Invariant: the ranges are contiguous, oldest first, and together cover all entries.</summary>
     private readonly List<EntryRange> _ranges = [];
 
     private LogSegment? _metaSegment;
@@ -29,7 +29,9 @@ internal sealed class GroupLog(GroupId group) : JournalGroup(group)
         if (_ranges.Count > 0) CollectionsMarshal.AsSpan(_ranges)[0].First = Entries.First;
     }
 
-    /// <summary>Takes note of entries in a segment, which replace all from the first one's index on.</summary>
+    /// <summary>
+    /// Records that a segment holds these entries. They replace all stored entries from the first one's index on.
+    /// </summary>
     public void Append(ReadOnlySpan<LogEntry> entries, LogSegment segment)
     {
         LogIndex first = entries[0].Index;
@@ -43,8 +45,8 @@ internal sealed class GroupLog(GroupId group) : JournalGroup(group)
     }
 
     /// <summary>
-    /// Writes to the batch what this group still has in the segment <paramref name="from"/>, as far as there is room.
-    /// From then on it counts as being in <paramref name="to"/>.
+    /// Copies this group's live records from the segment <paramref name="from"/> into the batch, as many as fit. The
+    /// copied records then belong to <paramref name="to"/>.
     /// </summary>
     /// <param name="atLeastOne">Whether the first record is written even if it is larger than the room.</param>
     public void Carry(LogSegment from, LogSegment to, LogBuffer buffer, long limitBytes, bool atLeastOne)

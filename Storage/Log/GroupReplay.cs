@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// One group while the log is replayed. The oldest segments were removed, so an entry may be read before the one that
-/// it follows. That one comes later, because it was carried, or a later snapshot covers it. Only the result must have
-/// no gap.
+/// One group's state while the log is replayed. The oldest segments were removed, so an entry may be read before its
+/// predecessor. Either the predecessor was carried to a later place in the log, or a later snapshot covers it. Only the
+/// final result must be free of gaps.
 /// </summary>
 internal sealed class GroupReplay(GroupId group)
 {
@@ -33,7 +33,7 @@ internal sealed class GroupReplay(GroupId group)
         }
     }
 
-    /// <summary>Forgets what is stored from an index on.</summary>
+    /// <summary>Forgets the entries from an index on.</summary>
     public void TruncateFrom(ulong index)
     {
         // There may be few entries, far apart: this never takes more steps than there are entries.
@@ -65,7 +65,7 @@ internal sealed class GroupReplay(GroupId group)
         foreach (ulong index in _entries.Keys.Where(index => index <= SnapshotIndex).ToArray()) _entries.Remove(index);
     }
 
-    /// <summary>What the log holds of the group. Throws if an entry of it is missing.</summary>
+    /// <summary>Returns the group's replayed state. Throws if one of its entries is missing.</summary>
     public GroupLog Complete(string logPath)
     {
         if (_metaSegment is null) throw Corruption.Found(logPath, 0, $"{group} has entries, but no record of its own");

@@ -5,29 +5,29 @@ namespace Orleans.Raft.Storage;
 
 /// <summary>The batch that is being composed. The memory is reused: no allocation per batch, record or entry.</summary>
 /// <remarks>
-/// A batch is written as whole pages: it begins with what the file holds already of its first page, and ends with
-/// zeros. If only a part of a page were written, the system would have to read the rest from the disk first, unless it
-/// is in memory. Pages of a recycled file seldom are.
+/// A batch is written as whole pages: it begins with the bytes that are already in its first page, and ends with zeros.
+/// If only a part of a page were written, the system would have to read the rest from the disk first, unless it is in
+/// memory. Pages of a recycled file seldom are.
 /// </remarks>
 internal sealed class LogBuffer(uint seed)
 {
     private const int KeptBytes = 20 << 20;
 
-    // Begins where a page of the file does.
+    // The start of this array corresponds to the start of a page in the file.
     private byte[] _bytes = NewArray(64 << 10);
     private int _length;
 
     /// <summary>Bytes of the batch's first page that are written already.</summary>
     public int LeadBytes { get; private set; }
 
-    /// <summary>Whether no record is in it.</summary>
+    /// <summary>Whether the batch has no records.</summary>
     public bool IsEmpty => LengthBytes == LogFormat.BatchHeaderBytes;
 
-    /// <summary>Bytes so far, the batch's header among them.</summary>
+    /// <summary>The batch's length so far, including its header.</summary>
     public int LengthBytes => _length - LeadBytes;
 
-    /// <summary>The next batch comes after what a file holds already.</summary>
-    /// <param name="written">What the file holds: all of it, or its end from any start of a page on.</param>
+    /// <summary>Positions the next batch after the existing content of a file.</summary>
+    /// <param name="written">The file's content: all of it, or a tail that starts at a page boundary.</param>
     public void Follow(ReadOnlySpan<byte> written)
     {
         LeadBytes = written.Length % LogFormat.PageBytes;
@@ -63,7 +63,7 @@ internal sealed class LogBuffer(uint seed)
         return _bytes.AsMemory(0, pages);
     }
 
-    /// <summary>The batch that was sealed is in the file: the next one comes after it.</summary>
+    /// <summary>Positions the next batch after the sealed one, which has now been written.</summary>
     public void Written() => Follow(_bytes.AsSpan(0, _length));
 
     public void WriteMeta(GroupId group, in GroupMeta meta, SnapshotEffect effect)

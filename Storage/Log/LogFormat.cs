@@ -7,7 +7,7 @@ namespace Orleans.Raft.Storage;
 /// The bytes of a log segment, version 2, little-endian: a <see cref="FileHeader"/> with segment id (8) and store id
 /// (16), then batches, each at a multiple of 8: magic (4), checksum (4) of all that follows, segment id (8), sequence
 /// (8), first segment still needed (8), body length (4), flags (4), body. The checksum starts from the store id, so
-/// that no other store's batch and no value that looks like a batch is ever taken for one.
+/// neither another store's batch nor a value that looks like a batch passes the check.
 /// </summary>
 internal static class LogFormat
 {
@@ -75,7 +75,7 @@ internal static class LogFormat
                 $"it belongs to store {foundStore}, this directory is store {store}; was it copied from another node?");
         }
         if (foundId != id)
-            throw Corruption.Found(path, FileHeader.OwnOffset, $"it is segment {foundId} under another's name");
+            throw Corruption.Found(path, FileHeader.OwnOffset, $"it is segment {foundId} with a wrong file name");
     }
 
     /// <summary>Completes a batch whose body is in place.</summary>
@@ -91,7 +91,7 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt32LittleEndian(batch[4..], checksum);
     }
 
-    /// <summary>Whether an undamaged batch of that segment begins there.</summary>
+    /// <summary>Whether an undamaged batch of the given segment begins at the offset.</summary>
     public static bool TryReadBatch(
         ReadOnlySpan<byte> segment, int offset, ulong segmentId, uint seed, out BatchHeader header, out int bodyLength,
         FaultPoints faults = default)
@@ -113,12 +113,12 @@ internal static class LogFormat
         return true;
     }
 
-    /// <summary>Whether a batch of that segment begins there, whole or not.</summary>
+    /// <summary>Whether the bytes begin with a batch of the given segment, complete or not.</summary>
     public static bool LooksLikeBatch(ReadOnlySpan<byte> bytes, ulong segmentId) =>
         bytes.Length >= BatchHeaderBytes && bytes.StartsWith(BatchMagic)
         && BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]) == segmentId;
 
-    /// <summary>Where batches begin: every multiple of 8.</summary>
+    /// <summary>Rounds up to a multiple of 8, where batches begin.</summary>
     public static int Align(int length) => (length + 7) & ~7;
 }
 
@@ -144,18 +144,18 @@ internal enum RecordKind : byte
     Formation = 4,
 }
 
-/// <summary>What a snapshot in a <see cref="RecordKind.Meta"/> record does to the entries.</summary>
+/// <summary>How a snapshot in a <see cref="RecordKind.Meta"/> record affects the entries.</summary>
 internal enum SnapshotEffect : byte
 {
     /// <summary>There is no snapshot.</summary>
     None = 0,
 
-    /// <summary>Entries up to it are no longer needed.</summary>
+    /// <summary>Entries up to the snapshot are no longer needed.</summary>
     Covers = 1,
 
-    /// <summary>It was received from the leader: no stored entry counts.</summary>
+    /// <summary>The snapshot came from the leader, and all stored entries are discarded.</summary>
     Replaces = 2,
 
-    /// <summary>There is none, and no stored entry counts: the replica was removed.</summary>
+    /// <summary>The replica was removed. There is no snapshot, and all stored entries are discarded.</summary>
     Removes = 3,
 }

@@ -3,19 +3,18 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What the log holds when it is opened.</summary>
+/// <summary>The content of the log when it is opened.</summary>
 /// <param name="Segments">In order; the last one is written next.</param>
-/// <param name="LastPage">What the file holds already of the page where the next batch begins.</param>
+/// <param name="LastPage">The bytes that are already in the page where the next batch begins.</param>
 /// <param name="Prepared">A further segment that is not written yet.</param>
 internal sealed record RecoveredLog(
     List<LogSegment> Segments, byte[] LastPage, LogSegment? Prepared, ulong NextSequence,
     SortedDictionary<GroupId, GroupLog> Groups, byte[]? Formation, LogSegment? FormationSegment);
 
 /// <summary>
-/// Replays the log. An unreadable batch at its end is one that a crash cut short: the log is cut there, and what
-/// follows is overwritten with zeros. If a valid batch comes after it, acknowledged data is damaged, and the log is
-/// refused. Everything is flushed before it is relied on: after a process has ended, it may be only in the system's
-/// memory.
+/// Replays the log. An unreadable batch at the end was cut short by a crash, so it and the rest of the file are
+/// overwritten with zeros. But if a valid batch follows it, acknowledged data is damaged, and the log is refused. All
+/// data is flushed before it is used, because the previous process may have left it only in the page cache.
 /// </summary>
 internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, FaultPoints faults = default)
 {
@@ -227,16 +226,16 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
         }
         else if (last >= first)
         {
-            // What a recycled file held before is no batch that was cut short, but it is overwritten, too.
+            // Old content of a recycled file is overwritten too, but is not logged as a torn batch.
             if (LogFormat.LooksLikeBatch(Content(head)[end..], head.Id)) logger.TornTailCut(head.Path, end);
             byte[] zeros = new byte[Math.Min(1 << 20, last - first + 1)];
             for (int offset = first; offset <= last; offset += zeros.Length)
                 await head.File.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, last - offset + 1)));
         }
         if (faults.Has(FaultPoint.RecoveredNotFlushed)) return;
-        // If a flush failed before the restart, the system may have the last batch in memory and take it for written:
-        // another flush would leave it out. So it is written again. Batches are flushed one by one, so this concerns
-        // only the last segment.
+        // If a flush failed before the restart, the page cache may hold the last batch and treat it as written. Another
+        // flush would skip it, so it is written again. Batches are flushed one by one, so only the last segment is
+        // affected.
         for (int offset = 0; offset < end; offset += RewriteBytes)
             await head.File.WriteAsync(offset, _content.AsMemory(offset, Math.Min(RewriteBytes, end - offset)));
         foreach (LogSegment segment in _open.Values.Where(segment => segment.Id >= firstSegment))
@@ -244,8 +243,10 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
         await disk.FlushDirectoryAsync(DataDirectory.LogDirectory);
     }
 
-    /// <summary>What the last segment holds of the page where the next batch begins. A file that was cut short may end
-    /// within the last batch's padding.</summary>
+    /// <summary>
+    /// The bytes that are already in the page where the next batch begins. A file that was cut short may end within the
+    /// last batch's padding.
+    /// </summary>
     private byte[] LastPageOf(LogSegment head)
     {
         byte[] page = new byte[head.EndBytes % LogFormat.PageBytes];

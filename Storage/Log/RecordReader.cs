@@ -16,7 +16,9 @@ internal ref struct RecordReader(ReadOnlySpan<byte> body, string path, long offs
 
     public GroupId ReadGroup() => new(BinaryPrimitives.ReadUInt32LittleEndian(Take(4)));
 
-    /// <summary>No replica ever comes near a larger term or index, and beyond it counting on could overflow.</summary>
+    /// <summary>
+    /// The largest valid term or index. No replica comes near it, and a larger one could overflow as it grows.
+    /// </summary>
     private const ulong LargestNumber = long.MaxValue;
 
     public GroupMeta ReadMeta(GroupId group, out SnapshotEffect effect)

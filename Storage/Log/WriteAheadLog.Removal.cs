@@ -3,23 +3,23 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Removal of old segments. Records of the oldest segment that are still live are written once more at the head of the
-/// log, in pieces beside the requests: they are carried. The batch that no longer needs a segment says so, and the file
-/// is removed only when that batch is durable. Carried entries truncate nothing, so each piece is whole by itself.
+/// Removes old segments. The live records of the oldest segment are "carried": they are written again at the head of
+/// the log, a piece in each batch. A batch records that the segment is no longer needed, and the file is removed only
+/// once that batch is durable. Carried entries truncate nothing, so each piece is valid by itself.
 /// </summary>
 /// <remarks>
 /// Invariant: at rest, the log's files have fewer bytes than twice the live ones plus four segments, as long as a
-/// request is small against a segment. Carrying starts at 1.5 times the live bytes plus 2.5 segments, and carries twice
-/// as much as the log accepts meanwhile. So even if all live bytes are in the oldest segments, less than half of them
-/// is written on top before carrying ends. It starts only if enough bytes in the segments are no longer live, and not
-/// because large requests left room at the ends of segments. So it always ends.
+/// request is much smaller than a segment. Carrying starts at 1.5 times the live bytes plus 2.5 segments, and carries
+/// twice as much as the log accepts meanwhile. So even if all live bytes are in the oldest segments, new requests add
+/// less than half as many bytes before carrying ends. It starts only if enough bytes in the segments are no longer
+/// live, and not because large requests left room at the ends of segments. So it always ends.
 /// </remarks>
 internal sealed partial class WriteAheadLog
 {
     private const int CarryBytes = 1 << 20;
     private const int CarriedPerAccepted = 2;
 
-    /// <summary>Whether the log stays within its bound with so many more bytes of spare segments.</summary>
+    /// <summary>Whether the log stays within its bound if its spare segments grow by this many bytes.</summary>
     private bool HasRoomForSpare(long moreBytes) =>
         FileBytes + moreBytes < (2 * _liveBytes) + (4L * _options.SegmentBytes);
 
@@ -37,7 +37,7 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>Size of the log's files, of those made ahead and of the spare ones.</summary>
+    /// <summary>The total size of the log's files, including prepared and spare segments.</summary>
     private long FileBytes
     {
         get
@@ -71,8 +71,10 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>Takes the oldest segments out of the log as far as they have no live records. The batch that is being
-    /// composed says that they are no longer needed.</summary>
+    /// <summary>
+    /// Takes the oldest segments out of the log up to the first that has live records. The batch that is being composed
+    /// says that they are no longer needed.
+    /// </summary>
     private bool ReleaseUnpinned()
     {
         // Without room for that batch nothing is released until the next segment.

@@ -7,7 +7,8 @@ namespace Orleans.Raft.Storage;
 /// <summary>
 /// The bytes of a snapshot file, version 2: a <see cref="FileHeader"/> with group (4), unused (4), index (8), term (8),
 /// content length (8), CRC-32C of the content (4), unused (4), replica (8); then the content. Checksum and replica are
-/// in the name too, so that two different contents never share one, and no file is taken for a removed replica's.
+/// in the file name too. So different contents never share a name, and no file is confused with that of a removed
+/// replica.
 /// </summary>
 internal static partial class SnapshotFileFormat
 {

@@ -12,8 +12,9 @@ internal sealed class SnapshotReader(SnapshotFile snapshot, IDiskFile file, Acti
     public SnapshotFile File => snapshot;
 
     /// <inheritdoc/>
-    /// <exception cref="CorruptionException">The file ends too early, or these are the last bytes of a reading from the
-    /// start, and the content is damaged.</exception>
+    /// <exception cref="CorruptionException">
+    /// The file ends too early, or the content was read from start to end and its checksum is wrong.
+    /// </exception>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> buffer)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);

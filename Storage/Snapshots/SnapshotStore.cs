@@ -11,7 +11,7 @@ internal sealed partial class SnapshotStore : SnapshotRegister
     private readonly ILogger _logger;
     private readonly FaultPoints _faults;
 
-    // Guarded by Sync: snapshots that a writer is just giving their names.
+    // Guarded by Sync: the snapshots whose files are being renamed to their final names.
     private readonly List<SnapshotFile> _finishing = [];
     private int _writers;
 
@@ -85,15 +85,15 @@ internal sealed partial class SnapshotStore : SnapshotRegister
     }
 
     /// <summary>
-    /// Takes in a snapshot that is finished under a temporary name, unless a newer one is recorded by now. If that
-    /// fails, the file is removed: no record can name it.
+    /// Gives a finished snapshot its final name and registers it, unless a newer one is recorded by now. On failure the
+    /// file is removed, because no record can refer to it.
     /// </summary>
     public async ValueTask FinishAsync(SnapshotFile file, string temporary)
     {
         bool isNeeded;
         lock (Sync)
         {
-            // Two writers may finish the same snapshot; the end of one must not be taken for that of the other.
+            // Two writers may finish the same snapshot. Neither may mistake the other's completion for its own.
             if (_finishing.Contains(file))
                 throw new DiskException(DiskFailure.InUse, temporary,
                     $"Another writer is just finishing snapshot {file.Last} of {file.Group}.");
