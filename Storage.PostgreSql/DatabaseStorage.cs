@@ -61,7 +61,7 @@ public sealed class DatabaseStorage : INodeStorage
     /// </summary>
     /// <exception cref="DatabaseException">The database does not answer, or refuses. Another attempt may succeed,
     /// unless the failure is final.</exception>
-    /// <exception cref="CorruptionException">What is there is not what was written; nothing was repaired.</exception>
+    /// <exception cref="CorruptionException">The stored data is damaged; nothing was repaired.</exception>
     public static async Task<DatabaseStorage> OpenAsync(ISlotDatabase database, DatabaseStorageOptions options)
     {
         ArgumentNullException.ThrowIfNull(database);
@@ -145,8 +145,7 @@ public sealed class DatabaseStorage : INodeStorage
     /// <summary>Completes when all that was queued is durable.</summary>
     internal Task DrainAsync() => _journal.DrainAsync();
 
-    /// <summary>Why the database has not done what is under way; null if nothing is, or if the reason is not
-    /// known.</summary>
+    /// <summary>Why the database has not answered yet; null if no call is pending, or the reason is unknown.</summary>
     internal string? Trouble => _journal.Stall.Trouble ?? _confirmations.Stall.Trouble;
 
     /// <summary>How many removals of superseded snapshots are under way.</summary>
@@ -185,7 +184,7 @@ public sealed class DatabaseStorage : INodeStorage
         try
         {
             _session.Close();
-            await _session.Database.DisposeAsync(); // Ends what is under way.
+            await _session.Database.DisposeAsync(); // Aborts the calls under way.
             await _journal.QuietAsync();
         }
         finally

@@ -29,7 +29,7 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
             Enlist = false,
             Timeout = (int)options.ConnectTimeout.TotalSeconds,
             CommandTimeout = (int)options.CommandTimeout.TotalSeconds,
-            CancellationTimeout = -1, // A server that does not answer does not answer that either.
+            CancellationTimeout = -1, // An unresponsive server would not answer a cancellation either.
         }.ConnectionString);
 
     public async ValueTask<T> UseAsync<T>(Func<PostgresChannel, CancellationToken, Task<T>> work)
@@ -63,7 +63,7 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
 
     /// <summary>
     /// Asks for a single value by a command that the server parses and plans once for each connection. The session is
-    /// added as its last parameter: statements are prepared under names like <c>_p1</c>, and where a pooler lets
+    /// added as its last parameter, because statements are prepared under names like <c>_p1</c>. If a pooler lets
     /// connections share sessions, that name may stand for the same statement of another slot.
     /// </summary>
     /// <param name="sql">Must return null in any other session.</param>
@@ -86,7 +86,7 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
     public NpgsqlCommand Command(string sql, params object[] values)
     {
         NpgsqlCommand command = _connection!.CreateCommand();
-#pragma warning disable CA2100 // It is this program's own, and the schema's name was checked.
+#pragma warning disable CA2100 // The SQL comes from this program, and the schema's name was checked.
         command.CommandText = sql;
 #pragma warning restore CA2100
         foreach (object value in values) command.Parameters.Add(new NpgsqlParameter { Value = value });
@@ -100,7 +100,7 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
     {
         if (_closing.IsCancellationRequested) return;
         await _closing.CancelAsync();
-        await _turn.WaitAsync(); // What was under way has thrown.
+        await _turn.WaitAsync(); // Waits until the cancelled command has thrown.
         await DropAsync();
     }
 

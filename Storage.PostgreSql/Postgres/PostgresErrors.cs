@@ -7,8 +7,9 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>Turns an exception of Npgsql into one that says what to do.</summary>
 internal static class PostgresErrors
 {
-    /// <summary>Returns an exception of this component in place of one from the database; any other one as it
-    /// is.</summary>
+    /// <summary>
+    /// Converts a database exception into one of this component's. Returns other exceptions unchanged.
+    /// </summary>
     public static Exception From(Exception exception, string slot) => exception switch
     {
         PostgresException postgres => FromServer(postgres, slot),
@@ -36,7 +37,7 @@ internal static class PostgresErrors
                 SharedSession(slot, exception),
             PostgresErrorCodes.DataCorrupted or PostgresErrorCodes.IndexCorrupted => SlotCorruption.Found(slot,
                 exception.TableName ?? "unknown", "unknown", said),
-            // The tables are not what was written: for example, a row exists already.
+            // A violated constraint, such as a duplicate row, means that the tables are damaged.
             _ when exception.SqlState.StartsWith("23", StringComparison.Ordinal) => SlotCorruption.Found(slot,
                 exception.TableName ?? "unknown", exception.Detail ?? "unknown", said),
             // Parameters that make no sense are a defect of this program, and trying again would not help.
@@ -55,7 +56,7 @@ internal static class PostgresErrors
         ? notice.InvariantSeverity == "WARNING"
         : notice.File.Contains("syncrep", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>For a prepared statement that is missing, or that another connection has prepared.</summary>
+    /// <summary>The error for a prepared statement that is missing, or that another connection has prepared.</summary>
     public static DatabaseException SharedSession(string slot, Exception? inner = null) => new(DatabaseFailure.Unsafe,
         $"{slot} is reached through a pooler that lets connections share the server's sessions. Have it keep one session "
         + "for each connection (pgbouncer: pool_mode = session), or connect to the server itself.", inner);

@@ -14,8 +14,10 @@ public sealed record PostgresOptions
     /// <summary>How long a new connection may take. Default 5 s; whole seconds.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the server may take over one flush, confirmation or chunk before the connection is given up
-    /// and made anew. Default 10 s; whole seconds.</summary>
+    /// <summary>
+    /// How long the server may take for one flush, confirmation or chunk before the connection is replaced. Default 10
+    /// s; whole seconds.
+    /// </summary>
     public TimeSpan CommandTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the server may take to send everything that a slot holds. Default 10 min; whole

@@ -14,7 +14,7 @@ public sealed class PostgresSlotDatabase : ISlotDatabase
     private readonly PostgresChannel _confirmations;
     private readonly PostgresChannel _snapshots;
 
-    /// <summary>Connects to nothing yet.</summary>
+    /// <summary>Does not connect yet.</summary>
     public PostgresSlotDatabase(PostgresOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);

@@ -3,9 +3,9 @@ using Npgsql;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>What a server reports about itself to a new connection.</summary>
+/// <summary>The settings and identity that a server reports to a new connection.</summary>
 /// <param name="Session">The number of the server's process that answered.</param>
-/// <param name="SystemIdentifier">Made by <c>initdb</c>; a restored dump lives under another one.</param>
+/// <param name="SystemIdentifier">Made by <c>initdb</c>; a server restored from a dump has a different one.</param>
 /// <param name="Timeline">Grows when a standby is promoted, or an older state is recovered.</param>
 internal sealed record ServerState(
     string Fsync, string FullPageWrites, bool IsInRecovery, string ReadOnly, int Session, long SystemIdentifier,

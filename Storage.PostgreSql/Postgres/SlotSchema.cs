@@ -45,7 +45,7 @@ public sealed class SlotSchema
         int found = await ReadFormatAsync(connection) ?? 0;
         if (found == _steps.Count) return $"{Description}: the tables are up to date (version {found}).";
         if (found > _steps.Count) RequireCurrent(found);
-        // This comes first, as in a flush: so neither can wait for the other in a circle.
+        // Lock this row first, as a flush does, so that an upgrade and a flush cannot deadlock.
         if (found > 0) await ExecuteAsync(connection, _sql.TakeIncarnation);
         foreach (string step in _steps.Skip(found)) await ExecuteAsync(connection, step);
         if (found == 0)
@@ -73,7 +73,7 @@ public sealed class SlotSchema
     });
 
     /// <summary>
-    /// Records that the slot is on this server as it is now. By this, an operator vouches that the server lacks no
+    /// Records the server's current identity in the slot. The operator thereby confirms that the server has every
     /// acknowledged write. Returns what was recorded, for the operator to read.
     /// </summary>
     public Task<string> AcceptAsync() => ConnectedAsync(async connection =>
@@ -95,8 +95,10 @@ public sealed class SlotSchema
         return true;
     });
 
-    /// <summary>Has a longer time limit: the command may wait for another process that does the same, and may rewrite
-    /// much.</summary>
+    /// <summary>
+    /// Runs a command with a longer time limit. It may wait for another process that runs the same command, or rewrite
+    /// a lot of data.
+    /// </summary>
     private async Task ExecuteAsync(NpgsqlConnection connection, string sql, params object[] values)
     {
         await using NpgsqlCommand command = MakeCommand(connection, sql, values);
@@ -107,7 +109,7 @@ public sealed class SlotSchema
     private static NpgsqlCommand MakeCommand(NpgsqlConnection connection, string sql, params object[] values)
     {
         NpgsqlCommand command = connection.CreateCommand();
-#pragma warning disable CA2100 // It is this program's own, and the schema's name was checked.
+#pragma warning disable CA2100 // The SQL comes from this program, and the schema's name was checked.
         command.CommandText = sql;
 #pragma warning restore CA2100
         foreach (object value in values) command.Parameters.Add(new NpgsqlParameter { Value = value });

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// </summary>
 internal sealed class SlotSql(string schema)
 {
-    // What the function `flush` answers.
+    // The results of the SQL function `flush`.
     public const int Applied = 1;
     public const int Fenced = 2;
     public const int AppliedBefore = 3;
@@ -23,7 +23,7 @@ internal sealed class SlotSql(string schema)
     /// changes are steps of their own.</summary>
     public IReadOnlyList<string> Steps => [Create];
 
-    /// <summary>What each new connection asks first.</summary>
+    /// <summary>The first query of each new connection.</summary>
     public static string Settings =>
         """
         select current_setting('fsync'), current_setting('full_page_writes'), pg_is_in_recovery(),
@@ -34,10 +34,10 @@ internal sealed class SlotSql(string schema)
         """;
 
     /// <summary>
-    /// What a connection sets for itself, so that no setting of the server, database or role changes it, now or later.
-    /// Time limits are this program's own (<see cref="PostgresOptions"/>): the server's would end an idle connection,
-    /// or refuse a long read for ever. Without sequential scans, plans made while tables were small stay good when they
-    /// have grown. Servers of older versions do not know all of these names.
+    /// Fixes a connection's settings, so that those of the server, database or role never affect it. Only this
+    /// program's time limits apply (<see cref="PostgresOptions"/>): the server's would end an idle connection, or fail
+    /// a long read every time. Sequential scans are off, so that plans made for small tables stay good when the tables
+    /// grow. Older servers do not know all of these settings.
     /// </summary>
     public static string Pin =>
         """
@@ -49,9 +49,9 @@ internal sealed class SlotSql(string schema)
         """;
 
     /// <summary>
-    /// A condition that always holds. It sets, for the transaction that evaluates it, that the commit waits for the
-    /// disk and for synchronous standbys, and that a warning comes if that wait is cancelled. A transaction's own
-    /// settings win over those of server, database, role, connection string and session.
+    /// A condition that is always true, used for its side effects. It makes the current transaction's commit wait for
+    /// the disk and for synchronous standbys. It also makes the server send a warning if that wait is cancelled. A
+    /// transaction's own settings win over those of server, database, role, connection string and session.
     /// </summary>
     private const string IsDurable =
         """
@@ -107,16 +107,20 @@ internal sealed class SlotSql(string schema)
         group by incarnation, snapshot
         """;
 
-    /// <summary>Returns null and changes nothing in any other session than that of the last parameter.</summary>
+    /// <summary>
+    /// Applies a flush. Returns null and changes nothing unless it runs in the session that the last parameter names.
+    /// </summary>
     public string Flush =>
         $"""
         select case when pg_backend_pid() = ${FlushParameterCount + 1} and {IsDurable}
             then {_schema}.flush({string.Join(", ", Enumerable.Range(1, FlushParameterCount).Select(i => $"${i}"))}) end
         """;
 
-    /// <summary>Whether this is the current incarnation; null in any other session than that of the last parameter. If
-    /// the server has synchronous standbys at this moment, the transaction writes something, and so ends only when they
-    /// have it. So a server does not answer if one of its standbys has replaced it without its notice.</summary>
+    /// <summary>
+    /// Whether this is the current incarnation; null unless it runs in the session that the last parameter names. If
+    /// the server has synchronous standbys, the transaction writes a message and waits until they have it. So a server
+    /// that was replaced by one of its standbys does not answer, even if it has not noticed that.
+    /// </summary>
     public string Confirm =>
         $"""
         select case when pg_backend_pid() = $2

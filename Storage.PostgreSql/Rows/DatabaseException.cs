@@ -3,19 +3,23 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>Why a database did not do what it was asked.</summary>
 public enum DatabaseFailure
 {
-    /// <summary>The database cannot be reached, is starting or stopping, broke the connection, or gave up the
-    /// transaction. This passes by itself.</summary>
+    /// <summary>
+    /// The database cannot be reached, is starting or stopping, broke the connection, or gave up the transaction. This
+    /// is temporary.
+    /// </summary>
     Unavailable,
 
-    /// <summary>The database takes no writes: it is a standby, or was made read-only. This passes when that
-    /// changes.</summary>
+    /// <summary>
+    /// The database takes no writes: it is a standby, or was made read-only. This lasts until it accepts writes again.
+    /// </summary>
     ReadOnly,
 
-    /// <summary>The database has no room left. This passes when there is room again.</summary>
+    /// <summary>The database has no room left. This lasts until there is room again.</summary>
     Full,
 
-    /// <summary>The database is set up so that it may lose what it acknowledges. This passes when the settings are
-    /// corrected.</summary>
+    /// <summary>
+    /// The database is set up so that it may lose what it acknowledges. This lasts until the settings are corrected.
+    /// </summary>
     Unsafe,
 
     /// <summary>The slot's schema is missing or has another version. A command makes or upgrades it.</summary>
@@ -26,8 +30,10 @@ public enum DatabaseFailure
     Identity,
 }
 
-/// <summary>A database did not do what it was asked. If that was a write, it is not known whether it was made. The
-/// message says what happened, where, and what to do.</summary>
+/// <summary>
+/// A database call failed. If it was a write, it may or may not have been applied. The message says what happened,
+/// where, and what to do.
+/// </summary>
 public sealed class DatabaseException(DatabaseFailure failure, string message, Exception? inner = null)
     : IOException(message, inner)
 {

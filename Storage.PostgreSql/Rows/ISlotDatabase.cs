@@ -4,14 +4,14 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// What a node's storage needs of a database. One opening of the slot uses it. Each member is one question and one
-/// answer, and each write names the incarnation of the opening that makes it. A flush, a confirmation and several
+/// The database operations that a node's storage needs. One opening of the slot uses it. Each member is one request and
+/// one reply, and each write names the incarnation of the opening that makes it. A flush, a confirmation and several
 /// operations on snapshots may be under way at the same time, but never two flushes or two confirmations.
 /// </summary>
 /// <remarks>
-/// Every member throws <see cref="DatabaseException"/> if the database does not answer or refuses. Then it is not known
-/// whether a write was made. It may be made again: if it was made before, this changes nothing. Disposing ends the
-/// calls under way: they throw, and their writes may be made or not.
+/// Every member throws <see cref="DatabaseException"/> if the database does not answer or refuses. A write may then
+/// have been applied or not. It is safe to repeat, because applying it again changes nothing. Disposing aborts the
+/// calls under way: they throw, and the outcome of their writes is unknown.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISlotDatabase : IAsyncDisposable
@@ -23,15 +23,17 @@ public interface ISlotDatabase : IAsyncDisposable
     /// write or confirm anything.</summary>
     ValueTask<SlotContent> OpenAsync();
 
-    /// <summary>Removes the chunks that earlier incarnations left of snapshots that no row names.</summary>
+    /// <summary>Removes the chunks of snapshots that earlier incarnations wrote and that no row refers to.</summary>
     ValueTask DeleteUnrecordedAsync(ulong incarnation);
 
     /// <summary>Makes all of a flush durable, or nothing of it.</summary>
-    /// <exception cref="FencedException">A later opening took the slot; nothing was changed, then or ever.</exception>
+    /// <exception cref="FencedException">
+    /// A later opening took the slot; this flush changed nothing and never will.
+    /// </exception>
     ValueTask FlushAsync(SlotFlush flush);
 
     /// <summary>Completes if at some moment after the call no later opening had taken the slot.</summary>
-    /// <exception cref="FencedException">One had.</exception>
+    /// <exception cref="FencedException">A later opening took the slot.</exception>
     ValueTask ConfirmAsync(ulong incarnation);
 
     /// <summary>Makes one chunk of an unrecorded snapshot durable.</summary>
@@ -47,7 +49,7 @@ public interface ISlotDatabase : IAsyncDisposable
 }
 
 /// <summary>All that one flush changes; applied in one transaction.</summary>
-/// <param name="Incarnation">Of the opening that writes it.</param>
+/// <param name="Incarnation">The incarnation of the opening that writes the flush.</param>
 /// <param name="Number">One more than that of the flush before, over all incarnations.</param>
 /// <param name="Deleted">Entries to delete, before others are inserted.</param>
 /// <param name="Replicas">Rows that replace those of their groups.</param>
@@ -62,7 +64,7 @@ public sealed record SlotFlush(
     public bool IsEmpty => Deleted.Count + Replicas.Count + Entries.Count == 0 && Formation is null;
 }
 
-/// <summary>What a slot holds when it is opened.</summary>
+/// <summary>The content of a slot when it is opened.</summary>
 /// <param name="LastFlush">The number of the last flush that was applied.</param>
 /// <param name="Entries">In the order of group and index.</param>
 /// <param name="Chunks">How many chunks and bytes of each snapshot there are.</param>
@@ -108,7 +110,7 @@ public readonly record struct EntryRow(GroupId Group, LogEntry Entry, uint Check
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DeletedEntries(GroupId Group, LogIndex First, LogIndex Last);
 
-/// <param name="Number">0, 1, ...</param>
+/// <param name="Number">The chunk's position in the snapshot, from 0.</param>
 /// <param name="Checksum">See <see cref="RowChecksum"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotChunkRow(SnapshotKey Snapshot, int Number, ReadOnlyMemory<byte> Data, uint Checksum);

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>Names the row that is not what was written.</summary>
+/// <summary>Makes the exception for a damaged row.</summary>
 internal static class SlotCorruption
 {
     public static CorruptionException Found(string slot, string table, string key, string what) => new(

@@ -1,14 +1,15 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>Asks the database whether this is still the latest opening. All callers that come while a question is under
-/// way share the next one.</summary>
+/// <summary>
+/// Asks the database whether this is still the latest opening. Callers that arrive during a query share the next query.
+/// </summary>
 internal sealed class Confirmations(SlotSession session)
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource? _next;
     private bool _asking;
 
-    /// <summary>How long the question under way has taken.</summary>
+    /// <summary>How long the current query has taken.</summary>
     public Stall Stall { get; } = new(session.Options.Time);
 
     public async ValueTask ConfirmAsync()
@@ -42,7 +43,7 @@ internal sealed class Confirmations(SlotSession session)
                     trouble => Stall.Trouble = trouble);
                 current.SetResult();
             }
-#pragma warning disable CA1031 // Whatever it is, the callers that wait get it.
+#pragma warning disable CA1031 // Every exception is passed to the waiting callers.
             catch (Exception failure)
 #pragma warning restore CA1031
             {

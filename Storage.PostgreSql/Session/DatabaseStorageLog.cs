@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>What this component writes to the program's log.</summary>
+/// <summary>The log messages of this component.</summary>
 internal static partial class DatabaseStorageLog
 {
     [LoggerMessage(1, LogLevel.Information,
@@ -11,7 +11,7 @@ internal static partial class DatabaseStorageLog
     public static partial void SlotOpened(
         this ILogger logger, string slot, StoreId store, ulong incarnation, int groups, ulong flush);
 
-    [LoggerMessage(2, LogLevel.Warning, "{Slot} did not do what it was asked, and is asked again: {Trouble}")]
+    [LoggerMessage(2, LogLevel.Warning, "A call to {Slot} failed and will be retried: {Trouble}")]
     public static partial void Troubled(this ILogger logger, string slot, string trouble);
 
     [LoggerMessage(3, LogLevel.Information, "{Slot} answers again")]

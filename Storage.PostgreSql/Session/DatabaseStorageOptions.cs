@@ -17,12 +17,15 @@ public sealed record DatabaseStorageOptions
     /// KiB.</summary>
     public int MaxFlushBytes { get; init; } = 8 << 20;
 
-    /// <summary>How long a flush may wait for groups that were writing just before; it never waits longer than the last
-    /// flush took, rounded up to whole milliseconds. Default 5 ms, at most 100 ms; zero: never.</summary>
+    /// <summary>
+    /// How long a flush may wait for groups that were writing just before; it never waits longer than the last flush
+    /// took, rounded up to whole milliseconds. Default 5 ms, at most 100 ms. If zero, it never waits.
+    /// </summary>
     public TimeSpan GatherLimit { get; init; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Size of one row of a snapshot. Default 512 KiB; 1 KiB to 16 MiB. Snapshots of another size stay
-    /// readable.</summary>
+    /// <summary>
+    /// Size of one row of a snapshot. Default 512 KiB; 1 KiB to 16 MiB. Snapshots with another row size stay readable.
+    /// </summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 
     /// <summary>The pause after a first failed attempt; it doubles with each further one. Default 50 ms.</summary>
@@ -40,10 +43,10 @@ public sealed record DatabaseStorageOptions
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Deliberate bugs, for tests that must find them. None.</summary>
+    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
-    // While a flush waits for other groups, a slow database does not show.
+    // Kept short, because a slow database goes unnoticed while a flush waits for other groups.
     private static readonly TimeSpan LongestGatherLimit = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Every problem of these options, in words; empty if there is none.</summary>

@@ -23,10 +23,10 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
     /// <summary>Why this opening ended; null while it goes on.</summary>
     public Exception? Ended => _ended;
 
-    /// <summary>Is told, once, why this opening ended.</summary>
+    /// <summary>Called once when this opening ends, with the reason.</summary>
     public Action<Exception>? OnEnd { get; set; }
 
-    /// <summary>Ends this opening; the first reason counts.</summary>
+    /// <summary>Ends this opening; only the first reason is kept.</summary>
     public void End(Exception reason)
     {
         if (!TryEnd(reason)) return;
@@ -49,8 +49,10 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
 
     /// <summary>Asks again and again, with growing pauses, until the database answers. Throws the reason once this
     /// opening has ended.</summary>
-    /// <param name="trouble">Is told what keeps the database from answering, and null when it has answered.</param>
-    /// <param name="gaveUp">A failure that is not worth waiting for.</param>
+    /// <param name="trouble">
+    /// Called with the reason for each failed attempt, and with null once the database has answered.
+    /// </param>
+    /// <param name="gaveUp">A kind of failure that is thrown instead of retried.</param>
     public async ValueTask<T> UntilAnsweredAsync<T>(
         Func<ISlotDatabase, ValueTask<T>> question, Action<string?>? trouble = null,
         DatabaseFailure? gaveUp = null)
@@ -65,7 +67,7 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
                 T answer = await question(database);
                 if (told is not null) options.Logger.TroubleEnded(database.Description);
                 trouble?.Invoke(null);
-                ThrowIfEnded(); // Whatever the database said then, nobody may rely on it any more.
+                ThrowIfEnded(); // An answer must not be used once this opening has ended.
                 return answer;
             }
             catch (Exception) when (_ended is not null)
@@ -107,7 +109,7 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
         }
     }
 
-    /// <summary>Waits for so long, or until this opening ends.</summary>
+    /// <summary>Waits for the given time, or until this opening ends.</summary>
     private async ValueTask PauseAsync(TimeSpan length)
     {
         var over = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -11,8 +11,9 @@ internal sealed class SnapshotReader(SlotSession session, StoredSnapshot stored,
     public SnapshotFile File => stored.File;
 
     /// <inheritdoc/>
-    /// <exception cref="CorruptionException">A row is damaged or missing, or these are the last bytes of a reading from
-    /// the start, and the content is damaged.</exception>
+    /// <exception cref="CorruptionException">
+    /// A row is damaged or missing, or the content was read from start to end and its checksum is wrong.
+    /// </exception>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> buffer)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);

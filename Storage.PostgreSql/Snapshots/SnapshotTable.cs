@@ -5,7 +5,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>The snapshots of a node as rows of a slot.</summary>
 internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
 {
-    // Guarded by Sync: where the chunks are of every snapshot that is kept or read.
+    // Guarded by Sync: the location of the chunks of every snapshot that is kept or being read.
     private readonly Dictionary<SnapshotFile, StoredSnapshot> _stored = [];
     private int _writers;
     private int _removals;
@@ -19,14 +19,14 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
         }
     }
 
-    /// <summary>Takes over the snapshot that a group's row names when the slot is opened.</summary>
+    /// <summary>Registers the snapshot that a group's row names when the slot is opened.</summary>
     public void Recover(StoredSnapshot recorded)
     {
         _stored[recorded.File] = recorded;
         Recover(recorded.File);
     }
 
-    /// <summary>Where the chunks of a snapshot are that is kept or read.</summary>
+    /// <summary>Locates the chunks of a snapshot that is kept or being read.</summary>
     public StoredSnapshot StoredOf(SnapshotFile file)
     {
         lock (Sync) return _stored[file];
@@ -45,8 +45,10 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
             new SnapshotReader(session, StoredOf(file), () => Release(held)));
     }
 
-    /// <summary>Takes in a snapshot whose chunks are all durable. False if nobody needs it: a newer one is recorded by
-    /// now, or it is here already.</summary>
+    /// <summary>
+    /// Registers a snapshot whose chunks are all durable. False if nobody needs it: a newer one is recorded by now, or
+    /// it is here already.
+    /// </summary>
     public bool TryFinish(StoredSnapshot finished)
     {
         lock (Sync)
@@ -57,8 +59,9 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
         }
     }
 
-    /// <summary>Removes chunks that nothing needs. Those that are left when this opening ends the next one
-    /// removes.</summary>
+    /// <summary>
+    /// Removes chunks that are no longer needed. If this opening ends first, the next opening removes them.
+    /// </summary>
     public async Task RemoveAsync(SnapshotKey key)
     {
         lock (Sync) _removals++;
@@ -66,7 +69,7 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
         {
             await session.UntilDoneAsync(database => database.DeleteSnapshotAsync(session.Incarnation, key));
         }
-#pragma warning disable CA1031 // It ended the session, and everyone concerned was told of that.
+#pragma warning disable CA1031 // The failure ended the session, and was reported then.
         catch (Exception) when (session.Ended is not null)
 #pragma warning restore CA1031
         {

@@ -65,7 +65,7 @@ internal sealed class SnapshotWriter(
         _filled = 0;
     }
 
-    /// <summary>Small snapshots need no large buffer.</summary>
+    /// <summary>Grows the buffer step by step, because small snapshots need no large one.</summary>
     private void MakeRoom(int bytes) =>
         Array.Resize(ref _chunk, (int)Math.Min(_chunkBytes, Math.Max(_chunk.Length * 2L, _filled + (long)bytes)));
 

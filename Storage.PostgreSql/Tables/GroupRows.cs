@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>What the tables hold of one group, and what the next flush must change.</summary>
+/// <summary>One group's rows in the tables, and the changes that the next flush must make to them.</summary>
 internal sealed class GroupRows(GroupId group) : JournalGroup(group)
 {
     private const int RowBytes = 100;
@@ -13,7 +13,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
     private ulong _storedFirst = 1;
     private ulong _storedLast;
 
-    /// <summary>From this index on, the table is not what it should be; null if it is.</summary>
+    /// <summary>The first index at which the table is out of date; null if it is up to date.</summary>
     private ulong? _changedFrom;
 
     private bool _metaChanged;
@@ -22,8 +22,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
     /// <summary>The recorded snapshot, and where its chunks are; null if there is none.</summary>
     public StoredSnapshot? Snapshot { get; private set; }
 
-    /// <summary>Takes what the tables hold when the slot is opened. Says what is wrong with it; null if nothing
-    /// is.</summary>
+    /// <summary>Loads the group's rows when the slot is opened. Returns their problem; null if there is none.</summary>
     public string? Recover(ReplicaRow row, ReadOnlySpan<EntryRow> entries)
     {
         Snapshot = row.Snapshot;
@@ -52,14 +51,14 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
         if (forgetsEntries) _changedFrom = 0;
     }
 
-    /// <summary>Stores entries in place of all from the first one's index on.</summary>
+    /// <summary>Stores entries. They replace all stored entries from the first one's index on.</summary>
     public void Append(ReadOnlySpan<LogEntry> entries)
     {
         _changedFrom = Math.Min(_changedFrom ?? ulong.MaxValue, entries[0].Index.Value);
         ReplaceEntries(entries);
     }
 
-    /// <summary>Adds to a flush what makes the tables as they should be, and takes it that they will be.</summary>
+    /// <summary>Adds the group's pending changes to a flush, and treats them as stored from now on.</summary>
     public void TakeChanges(RowChecksum checksum, List<DeletedEntries> deleted, List<ReplicaRow> rows,
         List<EntryRow> inserted)
     {
@@ -72,7 +71,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
         ulong first = Entries.Count > 0 ? Entries.First.Value : LastIndex.Value + 1;
         ulong changed = Math.Max(_changedFrom ?? ulong.MaxValue, first);
         _changedFrom = null;
-        // What is stored and stays is from `first` to below `changed`.
+        // Keep the stored entries from `first` up to but not including `changed`.
         Delete(deleted, _storedFirst, Math.Min(_storedLast, first - 1));
         Delete(deleted, Math.Max(changed, _storedFirst), _storedLast);
         if (changed != ulong.MaxValue && Entries.Count > 0)

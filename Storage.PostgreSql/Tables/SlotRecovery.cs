@@ -42,7 +42,7 @@ internal static class SlotRecovery
         }
     }
 
-    /// <summary>Throws if the next entry is one of a group that has no row.</summary>
+    /// <summary>Throws if the next entry belongs to a group that has no row.</summary>
     private static void RequireGroupOfNextEntry(string slot, ReadOnlySpan<EntryRow> entries, GroupId? group,
         bool atLeast)
     {

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// database is asked until it answers.</summary>
 internal sealed class TableWriter : IBatchWriter
 {
-    // What a row takes besides a payload, roughly.
+    // The approximate size of a row without its payload.
     private const int RowBytes = 100;
     private const int EntryBytes = 32;
 
@@ -22,7 +22,7 @@ internal sealed class TableWriter : IBatchWriter
     private ulong _lastFlush;
     private long _liveBytes;
 
-    /// <param name="groups">What the tables hold.</param>
+    /// <param name="groups">The groups that the tables already hold.</param>
     public TableWriter(SlotSession session, SnapshotTable snapshots, SortedDictionary<GroupId, GroupRows> groups,
         ulong lastFlush)
     {
@@ -36,7 +36,7 @@ internal sealed class TableWriter : IBatchWriter
     public string Description => _session.Database.Description;
 
     /// <inheritdoc/>
-    /// <remarks>The parameters of one statement have less than 1 GiB.</remarks>
+    /// <remarks>The parameters of one statement must be smaller than 1 GiB.</remarks>
     public long MaxWriteBytes => 256 << 20;
 
     public bool HasWork => false;
@@ -53,7 +53,7 @@ internal sealed class TableWriter : IBatchWriter
 
     public void Begin() => _bytes = 0;
 
-    /// <summary>A batch takes any one request, however large.</summary>
+    /// <summary>An empty batch accepts a request of any size.</summary>
     public bool TryMakeRoom(in JournalRequest request)
     {
         long bytes = request.Persist is { } write ? BytesOf(write) : RowBytes + (request.Formation?.Length ?? 0);
@@ -109,7 +109,7 @@ internal sealed class TableWriter : IBatchWriter
         _changed.Clear();
         var flush = new SlotFlush(_session.Incarnation, _lastFlush + 1, deleted, rows, entries, _formation);
         _formation = null;
-        if (!flush.IsEmpty) _lastFlush++; // It is applied, or this opening ends.
+        if (!flush.IsEmpty) _lastFlush++; // Either the flush is applied, or this opening ends.
         return flush;
     }
 
