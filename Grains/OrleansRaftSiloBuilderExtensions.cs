@@ -19,7 +19,7 @@ public static class OrleansRaftSiloBuilderExtensions
         return builder.AddStoreServices();
     }
 
-    /// <summary>A second call does nothing.</summary>
+    /// <summary>Registers the store's services. A second call does nothing.</summary>
     internal static ISiloBuilder AddStoreServices(this ISiloBuilder builder)
     {
         IServiceCollection services = builder.Services;

@@ -8,8 +8,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// The grains of one node's replicas. It activates the grain of every replica that belongs on the node and does not
-/// work. It also knows which replicas are still being opened, which may take minutes. Any thread may call it.
+/// The grains of one node's replicas. It activates the grain of every replica that belongs on the node and is not
+/// running. It also knows which replicas are still being opened, which may take minutes. Any thread may call it.
 /// </summary>
 internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger logger, CancellationToken stopping)
 {
@@ -23,7 +23,7 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
     public IReadOnlyList<GroupId> Opening =>
         [.. _closed.Where(entry => entry.Value is null).Select(entry => entry.Key).Order()];
 
-    /// <summary>Activates the grains of all replicas that do not work.</summary>
+    /// <summary>Activates the grains of all replicas that are not running.</summary>
     public Task ActivateMissingAsync(StoreNode store) =>
         Task.WhenAll(store.OwnGroups.Where(group => NeedsActivation(store, group)).Select(ActivateAsync));
 
@@ -36,7 +36,7 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
         {
             await grains.GetGrain<IRaftPeerGrain>(new PeerKey(group, node.Name).ToString()).Start().WaitAsync(stopping);
         }
-        // The node's watch tries it again.
+        // The node's watch loop retries the activation.
 #pragma warning disable CA1031
         catch (Exception failure) when (!stopping.IsCancellationRequested)
 #pragma warning restore CA1031
@@ -74,7 +74,7 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
         }
     }
 
-    /// <summary>Says why no replica of a group can be asked here.</summary>
+    /// <summary>Says why this node has no open replica of a group.</summary>
     public string DescribeMissing(GroupId group) => !_closed.TryGetValue(group, out string? why)
         ? $"{node.Name} has no replica of {group}"
         : why is null ? $"{node.Name} is still opening its replica of {group}"

@@ -53,8 +53,10 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>The node; null before its storage was opened.</summary>
     public StoreNode? Store => _store;
 
-    /// <summary>Why clients should rather go elsewhere; null while every replica of this node leads or follows a leader
-    /// and the storage answers.</summary>
+    /// <summary>
+    /// Why this node is not ready for clients; null while every replica of this node leads or follows a leader and the
+    /// storage answers.
+    /// </summary>
     public string? WhyNotReady
     {
         get
@@ -96,7 +98,7 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>The node, once the cluster has formed; else null.</summary>
     internal StoreNode? FormedStore => _store is { Formed.IsCompletedSuccessfully: true } store ? store : null;
 
-    /// <summary>Stops the node in order, however long that takes.</summary>
+    /// <summary>Stops the node gracefully, however long that takes.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, true)) return;
@@ -177,7 +179,7 @@ public sealed class SiloNode : IAsyncDisposable
         await _handOver.Ended;
     }
 
-    /// <summary>Tells the node itself that time passes. Its replicas have the timers of their grains.</summary>
+    /// <summary>Ticks the node itself. Its replicas are ticked by the timers of their grains.</summary>
     private async Task TickAsync()
     {
         try
@@ -205,7 +207,7 @@ public sealed class SiloNode : IAsyncDisposable
                 if (IsNoticeDue(ref noticed) && Peers.Opening is { Count: > 0 } opening)
                     SiloNodeLog.Opening(_logger, Name, string.Join(", ", opening));
                 if (store.OwnGroups.All(group => store.Find(group)?.Leader is not null)) _serving.TrySetResult();
-                // The first rounds follow each other quickly, so that a small store is seen to serve at once.
+                // The first checks run in quick succession, so that a small store is reported ready without delay.
                 if (timer.Period < WatchPeriod) timer.Period += Options.TickPeriod;
             }
             while (await timer.WaitForNextTickAsync(_stopping.Token));
@@ -243,8 +245,10 @@ public sealed class SiloNode : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Activates the grain of a replica that came to this node while it runs. The watch would do that too, but
-    /// later.</summary>
+    /// <summary>
+    /// Activates the grain of a replica that came to this node while it runs. The watch loop would do that too, but
+    /// later.
+    /// </summary>
     private void ActivateWanted(GroupId group)
     {
         if (!_stopping.IsCancellationRequested) _ = Peers.ActivateAsync(group);

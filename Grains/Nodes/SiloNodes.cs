@@ -47,15 +47,18 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// cluster.</summary>
     public Task Serving => _serving.Task;
 
-    /// <summary>Why clients should rather go elsewhere; null while every replica of this silo leads or follows a
-    /// leader.</summary>
+    /// <summary>
+    /// Why this silo is not ready for clients; null while every replica of this silo leads or follows a leader.
+    /// </summary>
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
             ?? (_serving.Task.IsCompletedSuccessfully ? null : $"{SiloName} starts");
 
-    /// <summary>Why this silo cannot work again until it is restarted; null while it works. A slot that another silo
-    /// has opened is no such reason.</summary>
+    /// <summary>
+    /// Why this silo cannot work again until it is restarted; null while it works. A slot that another silo has opened
+    /// does not count as a failure.
+    /// </summary>
     public string? WhyNotLive => Hosted.Where(node => !node.IsFenced && !node.IsExpelledSlot)
         .Select(node => node.WhyNotLive).FirstOrDefault(why => why is not null)
         ?? _serving.Task.Exception?.InnerException?.Message;
@@ -95,7 +98,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         _serving.TrySetCanceled();
     }
 
-    /// <summary>The node of a name, if it is hosted here; else null.</summary>
+    /// <summary>The node with this name; null if this silo does not host it.</summary>
     public SiloNode? Find(NodeName node) => _nodes.GetValueOrDefault(node);
 
     /// <summary>
@@ -111,7 +114,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         return (await handingOver).Sum();
     }
 
-    /// <summary>A replica of a group that works on this silo, and its node; null if there is none.</summary>
+    /// <summary>A group's running replica on this silo, and its node; null if there is none.</summary>
     internal (NodeName Node, Replica Replica)? FindReplica(GroupId group)
     {
         foreach ((NodeName name, SiloNode node) in _nodes)
@@ -131,7 +134,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
             _places.NoteHosted(slot);
             node.StartWatch();
             if (!_nodes.TryAdd(slot, node)) throw HostedAlready(slot);
-            // If this object was disposed of meanwhile, that did not include this node.
+            // If this object was disposed meanwhile, the disposal has missed the new node.
             ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed), this);
         }
         catch
@@ -152,7 +155,9 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         await node.DisposeAsync();
     }
 
-    /// <summary>Lets a node of this silo conduct a recovery. Without one, the client tries another gateway.</summary>
+    /// <summary>
+    /// Lets a node of this silo conduct a recovery. If no node here can, the client tries another gateway.
+    /// </summary>
     internal Task<GroupReply> RecoverAsync(RecoverRequest request) =>
         Hosted.Select(node => node.Store).FirstOrDefault(store => store is { CanRecover: true })?.RecoverAsync(request)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));

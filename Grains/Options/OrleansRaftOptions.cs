@@ -25,11 +25,13 @@ public sealed class OrleansRaftOptions
     /// </summary>
     public IReadOnlyList<SlotOptions>? Slots { get; set; }
 
-    /// <summary>The grain storage that keeps which silo holds which slot.</summary>
+    /// <summary>The name of the grain storage that records which silo holds which slot.</summary>
     public const string SlotStorage = "orleans-raft";
 
-    /// <summary>Where the silo stands, such as its rack. The replicas of a group are spread over zones. Slots have
-    /// zones of their own instead. Default: none.</summary>
+    /// <summary>
+    /// The silo's location, such as its rack. The replicas of a group are spread over zones. Slots have zones of their
+    /// own instead. Default: none.
+    /// </summary>
     public string Zone { get; set; } = "";
 
     /// <summary>Opens the storage of the node with this name, and throws if the storage cannot be used. For a data
@@ -48,8 +50,10 @@ public sealed class OrleansRaftOptions
     /// <summary>The timeouts, snapshot sizes and memory bounds of this silo's replicas.</summary>
     public ReplicaOptions Replica { get; set; } = new();
 
-    /// <summary>How the cluster looks after itself; the same on every silo. A new cluster's groups have
-    /// <see cref="PlacementOptions.ReplicaCount"/> replicas from the beginning.</summary>
+    /// <summary>
+    /// The settings of the controller, which manages the cluster; the same on every silo. A new cluster's groups have
+    /// <see cref="PlacementOptions.ReplicaCount"/> replicas from the beginning.
+    /// </summary>
     public ControllerOptions Controller { get; set; } = new();
 
     /// <summary>The size of one file of the silo's log. Default 32 MiB.</summary>
@@ -111,6 +115,8 @@ public sealed class OrleansRaftOptions
 }
 
 /// <summary>A node that belongs to no single silo: any silo can open its storage.</summary>
-/// <param name="Zone">Where the slot's storage stands. Give all slots of one database the same zone, so that
-/// the replicas of a group are spread over several databases.</param>
+/// <param name="Zone">
+/// The location of the slot's storage. Give all slots of one database the same zone, so that the replicas of a group
+/// are spread over several databases.
+/// </param>
 public sealed record SlotOptions(NodeName Name, string Zone = "");

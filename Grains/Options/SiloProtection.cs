@@ -8,8 +8,8 @@ using Orleans.Configuration;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Registered where the security settings are applied.</summary>
-/// <param name="CertificateEnd">Returns null without TLS.</param>
+/// <summary>A service that is registered only if the silo applies the security settings.</summary>
+/// <param name="CertificateEnd">Returns when the silo's certificate expires; null without TLS.</param>
 internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd)
 {
     private static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];

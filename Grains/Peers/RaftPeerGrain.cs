@@ -33,7 +33,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     {
         string text = this.GetPrimaryKeyString();
         _key = PeerKey.TryParse(text, out PeerKey? key) ? key.Value
-            : throw new ArgumentException($"'{text}' is no key of a replica.");
+            : throw new ArgumentException($"'{text}' is not a replica key.");
         _node = nodes.Find(_key.Node)
             ?? throw new InvalidOperationException($"{nodes.SiloName} does not host {_key.Node}, the node of {key}.");
         _ticks = this.RegisterGrainTimer(Tick, new GrainTimerCreationOptions(Timeout.InfiniteTimeSpan,
@@ -67,8 +67,10 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
         return MessageConverter.ToMessage(reply, nodes.SiloName);
     }
 
-    /// <summary>Orleans stops a grain's timers and then waits for its calls before it deactivates it. Without a
-    /// majority they would never end, and the replica would get no ticks while the silo shuts down.</summary>
+    /// <summary>
+    /// Limits how long a call may take. Before Orleans deactivates a grain, it stops the grain's timers and waits for
+    /// its calls. Without a majority those calls would never end, and the replica would get no ticks during shutdown.
+    /// </summary>
     private Task<GroupReply> Bound(Task<GroupReply> execution) => nodes.Options.OutlivesGrains
         ? Attempt.WithinAsync(execution, nodes.Options.AttemptTimeout, TimeProvider.System)
         : execution;
@@ -106,8 +108,10 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
         _ticks!.Change(period, period);
     }
 
-    /// <summary>A silo that shuts down deactivates all grains at once, and the others may still write their state. So
-    /// the replica works on until its node stops it. The grain's timer has ended by then.</summary>
+    /// <summary>
+    /// A silo that shuts down deactivates all grains at once, and the application's grains may still write their state.
+    /// So the replica keeps running until its node stops it. The grain's timer has ended by then.
+    /// </summary>
     private async Task TickUntilStoppedAsync(Replica replica)
     {
         using var timer = new PeriodicTimer(nodes.Options.TickPeriod);

@@ -5,8 +5,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// On which silo each node of the store is, as far as this silo knows. Without slots, a node is on the silo of its
-/// name. A slot is where the registry's latest table says. Any thread may call it.
+/// Tracks which silo hosts each node of the store, as far as this silo knows. Without slots, a node is on the silo of
+/// its name. A slot is where the registry's latest table says. Any thread may call it.
 /// </summary>
 internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IOptions<OrleansRaftOptions> options)
 {
@@ -17,13 +17,13 @@ internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IO
     /// <summary>The registry's latest table that this silo has received.</summary>
     public SlotTable Table => _table;
 
-    /// <summary>This silo hosts a slot from now on.</summary>
+    /// <summary>Records that this silo now hosts a slot.</summary>
     public void NoteHosted(NodeName slot) => _here[slot] = true;
 
-    /// <summary>This silo hosts a slot no longer.</summary>
+    /// <summary>Records that this silo no longer hosts a slot.</summary>
     public void NoteGone(NodeName slot) => _here.TryRemove(slot, out _);
 
-    /// <summary>Takes over a newer table; false if it is not newer.</summary>
+    /// <summary>Stores a newer table; false if it is not newer.</summary>
     public bool Learn(SlotTable table)
     {
         if (table.Version <= _table.Version) return false;
@@ -49,8 +49,9 @@ internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IO
         : _here.ContainsKey(node) ? self.Name
         : HolderOf(node)?.Silo;
 
-    /// <summary>The name of the silo that hosts a slot; null if no silo that is up hosts it, or if the node is no
-    /// slot.</summary>
+    /// <summary>
+    /// The name of the silo that hosts a slot; null if no silo that is up hosts it, or if the node is not a slot.
+    /// </summary>
     public string? HostOfSlot(NodeName node) => _areSlots && Find(node) is not null ? SiloOf(node) : null;
 
     /// <summary>The other silos that hold slots, in any order.</summary>

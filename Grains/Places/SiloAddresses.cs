@@ -16,8 +16,10 @@ internal sealed class SiloAddresses(IClusterMembershipService membership)
     /// <summary>The names of the silos that are up, each with the address it has now.</summary>
     public IReadOnlyDictionary<string, SiloAddress> Active => Current().ByName;
 
-    /// <summary>The silo that is up and whose name sorts first; null if no silo is up. Two silos may both believe to be
-    /// the first while their views of the cluster differ.</summary>
+    /// <summary>
+    /// The silo that is up and whose name sorts first; null if no silo is up. Two silos may both consider themselves
+    /// first while their views of the cluster differ.
+    /// </summary>
     public (string Name, SiloAddress Address)? First => Current().First;
 
     public string Describe() => string.Join(", ", Current().ByName.Keys.Order(StringComparer.Ordinal));

@@ -28,7 +28,7 @@ internal sealed class SiloNamePlacementDirector(NodePlaces places) : IPlacementD
     {
         string key = target.GrainIdentity.Key.ToString()!;
         if (!PeerKey.TryParse(key, out PeerKey? peer))
-            throw new OrleansException($"'{key}' is no key of a replica; it must be a group and a node's name, such as "
+            throw new OrleansException($"'{key}' is not a replica key; it must be a group and a node's name, such as "
                 + "g1/silo-1.");
         return places.Find(peer.Value.Node) is { } address
             ? Task.FromResult(address)

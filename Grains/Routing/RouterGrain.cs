@@ -5,7 +5,9 @@ using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Tells clients where groups are, and how the cluster is. The silo that a call enters answers it.</summary>
+/// <summary>
+/// Tells clients where groups are, and the cluster's status. The silo that receives a call answers it.
+/// </summary>
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name)]
 internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRoutes routes, NodePlaces places)
     : Grain, IRouterGrain
@@ -35,8 +37,10 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
         return view with { Host = places.HostOfSlot(node) };
     }
 
-    /// <summary>The node read its clock at some moment between question and answer. Only what lies outside of that
-    /// span is certainly a difference of the clocks.</summary>
+    /// <summary>
+    /// The node read its clock at some moment between question and answer. So only the distance from that interval is
+    /// certain to be a clock offset.
+    /// </summary>
     internal static TimeSpan OffsetOf(DateTimeOffset time, DateTimeOffset asked, DateTimeOffset answered) =>
         time < asked ? time - asked : time > answered ? time - answered : TimeSpan.Zero;
 }

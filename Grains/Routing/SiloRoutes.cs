@@ -4,8 +4,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// What this silo knows of the cluster and of where groups are. It knows that from a node here or, if there is none,
-/// from another silo. For clients and other silos, each version is encoded once.
+/// This silo's view of the cluster and of where groups are. It comes from a local node or, if there is none, from
+/// another silo. For clients and other silos, each version is encoded once.
 /// </summary>
 internal sealed class SiloRoutes(SiloNodes nodes)
 {
@@ -19,7 +19,9 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     /// <summary>Null while this silo does not know of a formed cluster.</summary>
     public StoreKnowledge? Known => nodes.FormedStore is { } store ? StoreKnowledge.Of(store) : _learned;
 
-    /// <summary>The answer for clients; without limits while this silo does not know of a formed cluster.</summary>
+    /// <summary>
+    /// The routes for clients. Their <c>Limits</c> are null until this silo knows of a formed cluster.
+    /// </summary>
     public RoutesMessage Current => Known is { } known ? Encode(known) : None;
 
     /// <summary>
@@ -69,7 +71,7 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     }
 }
 
-/// <summary>What is known of the cluster at one moment.</summary>
+/// <summary>A silo's view of the cluster at one moment.</summary>
 internal sealed record StoreKnowledge(FormationRecord Formation, RangeMap Ranges, GroupDescriptor? MetaGroup)
 {
     public static StoreKnowledge Of(StoreNode store) => new(store.Formation, store.Ranges, store.KnownMetaGroup);

@@ -16,7 +16,7 @@ internal interface ISlotRegistryGrain : IGrainWithStringKey
     [Alias("Release"), ResponseTimeout("00:00:03")]
     Task Release(string slot, long number);
 
-    /// <summary>Says that a silo has stopped all its slots and takes none any more.</summary>
+    /// <summary>Says that a silo has stopped all its slots and accepts no new ones.</summary>
     [Alias("Leave"), ResponseTimeout("00:00:03")]
     Task Leave(SlotHolder silo);
 }

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Grains;
 /// </remarks>
 internal static class SlotAssignment
 {
-    /// <summary>What the slots become; equal to <paramref name="slots"/> if there is nothing to do.</summary>
+    /// <summary>The new assignment; equal to <paramref name="slots"/> if there is nothing to do.</summary>
     /// <param name="up">The addresses of all silos that are up.</param>
     /// <param name="candidates">The silos among them that take slots.</param>
     public static SlotRow[] Next(IReadOnlyList<SlotRow> slots, IReadOnlySet<string> up,
@@ -34,8 +34,9 @@ internal static class SlotAssignment
     private static SlotRow Freed(SlotRow row) =>
         row with { Holder = null, IsReleasing = false, Number = row.Number + 1 };
 
-    /// <summary>Adds the slots that silos are configured with and that the table does not have, and takes over their
-    /// zones.</summary>
+    /// <summary>
+    /// Adds configured slots that are missing from the table, and updates the zones from the configuration.
+    /// </summary>
     private static SlotRow[] WithConfigured(IReadOnlyList<SlotRow> slots, IReadOnlyList<SlotCandidate> candidates)
     {
         var rows = slots.ToDictionary(row => row.Slot, StringComparer.Ordinal);
@@ -80,7 +81,7 @@ internal static class SlotAssignment
         {
             for (int i = 0; i < rows.Length; i++)
             {
-                // A slot stays if its move would not even out anything any more.
+                // Cancel a move that would no longer improve the balance.
                 if (rows[i].IsReleasing && DestinationOf(rows[i]) is null)
                     rows[i] = rows[i] with { IsReleasing = false, Number = rows[i].Number + 1 };
             }

@@ -50,8 +50,10 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops all slots here and tells the registry, so that other silos need not wait until this one is
-    /// declared dead. A stop without time to spare is treated as a crash.</summary>
+    /// <summary>
+    /// Stops all slots here and tells the registry, so that other silos need not wait until this one is declared dead.
+    /// If the token is already cancelled, the stop is treated as a crash.
+    /// </summary>
     private async Task StopAsync(CancellationToken cancellationToken)
     {
         bool crashes = cancellationToken.IsCancellationRequested;
@@ -110,7 +112,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         }
     }
 
-    /// <summary>What has to be done for a slot now; null for nothing.</summary>
+    /// <summary>The work that a slot needs now; null if there is none.</summary>
     private Func<Task>? NextWorkFor(NodeName slot)
     {
         SlotRow? row = places.Table.Find(slot.Value);
@@ -133,7 +135,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         {
             await work();
         }
-        // The table still asks for it, so it is tried again.
+        // The table still requires this work, so a later check retries it.
 #pragma warning disable CA1031
         catch (Exception failure)
 #pragma warning restore CA1031

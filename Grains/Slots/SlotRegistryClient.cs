@@ -18,7 +18,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     private long _lastAsked;
     private long _lastAnswered;
 
-    // The question that waits for its answer: what ends the wait, and the silo that was asked.
+    // The pending question: the source that cancels the wait, and the silo that was asked.
     private CancellationTokenSource? _asking;
     private SiloAddress? _asked;
 
@@ -40,7 +40,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     /// <summary>Whether a later question than this one was answered.</summary>
     public bool HasAnsweredAfter(long question) => Interlocked.Read(ref _lastAnswered) > question;
 
-    /// <summary>Asks for the table until <paramref name="stopping"/>.</summary>
+    /// <summary>Keeps asking for the table until <paramref name="stopping"/> is cancelled.</summary>
     public async Task FollowTableAsync(SlotCandidate self, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
@@ -55,7 +55,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
                 SlotTable? table = await call;
                 if (table is not null) places.Learn(table);
                 Interlocked.Exchange(ref _lastAnswered, question);
-                // An empty answer at once comes from a silo that does not keep the table. This silo may not know yet
+                // An immediate empty answer comes from a silo that does not keep the table. This silo may not know yet
                 // which one does.
                 if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
             }
@@ -71,17 +71,17 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
         lock (_lock) _asking?.Cancel();
     }
 
-    /// <summary>Asks again if another silo than the one that was asked keeps the table now.</summary>
+    /// <summary>Asks again if the table has moved away from the silo that was asked.</summary>
     public void AskAgainIfRegistryMoved()
     {
         lock (_lock)
             if (_asked is { } asked && !asked.Equals(silos.First?.Address)) _asking?.Cancel();
     }
 
-    /// <summary>Tells the registry that a slot it asked for has stopped here.</summary>
+    /// <summary>Tells the registry that this silo has released a slot as requested.</summary>
     public async Task ReleaseAsync(SlotRow row) => await Registry.Release(row.Slot, row.Number);
 
-    /// <summary>Tells the registry that this silo has stopped all its slots and takes none any more.</summary>
+    /// <summary>Tells the registry that this silo has stopped all its slots and accepts no new ones.</summary>
     public async Task LeaveAsync(SlotHolder self) => await Registry.Leave(self);
 
     private (long Question, CancellationToken Asking) BeginQuestion(CancellationToken stopping)

@@ -7,8 +7,8 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>
 /// Keeps the table of slots in grain storage and changes it as <see cref="SlotAssignment"/> says. Two silos may both
-/// believe to be the first for a while. Then the storage takes the changes of one registry, and the other one reads the
-/// table again. In any case, only the silo that opened a slot's storage last can work with it.
+/// consider themselves first by name for a while. Then the storage takes the changes of one registry, and the other one
+/// reads the table again. In any case, only the silo that opened a slot's storage last can work with it.
 /// </summary>
 [Reentrant, KeepAlive, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silos, ILocalSiloDetails self,
@@ -20,7 +20,7 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     /// <summary>How long to wait for silos that are up and have not said yet whether they take slots.</summary>
     private static readonly TimeSpan SignOnLimit = TimeSpan.FromSeconds(1);
 
-    // By the address of the silo.
+    // Keyed by the silo's address.
     private readonly Dictionary<string, SlotCandidate> _candidates = [];
 
     // The addresses of silos that are still up but take no slots any more.
@@ -34,7 +34,7 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     // The highest version that any silo has seen. It is above the stored version if the storage lost its content.
     private long _highestSeen;
 
-    // Since when a silo that is up has not said whether it takes slots.
+    // When the registry began to wait for a running silo to say whether it takes slots.
     private long? _incompleteSince;
 
     // Whether the stored table may differ from this one.
@@ -119,8 +119,10 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
         if (_table.Version < _highestSeen || !rows.SequenceEqual(_table.Slots)) await WriteAsync(rows);
     }
 
-    /// <summary>Another silo's registry keeps the table now. Silos that wait here are answered, so that they ask that
-    /// one. It may change the table, so this registry reads it again before it keeps it again.</summary>
+    /// <summary>
+    /// Called when another silo's registry keeps the table. Answers the silos that wait here, so that they ask the new
+    /// keeper. That keeper may change the table, so this registry must reread it before taking over again.
+    /// </summary>
     private void StopKeeping()
     {
         _isKeeper = false;

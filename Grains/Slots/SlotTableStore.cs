@@ -3,7 +3,7 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>What the registry keeps in its grain storage.</summary>
+/// <summary>The state that the registry keeps in its grain storage.</summary>
 [GenerateSerializer, Alias("Orleans.Raft.SlotRegistryState")]
 internal sealed class SlotRegistryState
 {

@@ -10,11 +10,11 @@ namespace Orleans.Raft.Grains;
 internal sealed class BundleServer(
     Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeProvider time)
 {
-    /// <summary>After its first reply, a bundle waits twice as long as that took, within these bounds.</summary>
+    /// <summary>After its first reply, a bundle waits twice as long as that reply took, within these bounds.</summary>
     internal static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan MostPatience = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A reply with so many bytes takes no more answers; the client collects the others.</summary>
+    /// <summary>A reply of this size takes no more answers; the client collects the others.</summary>
     internal const int FullReplyBytes = 4 << 20;
 
     /// <summary>How long replies can be collected. No client waits longer for a call.</summary>
@@ -49,7 +49,10 @@ internal sealed class BundleServer(
         return new BundleReplyMessage(answers, ticket);
     }
 
-    /// <summary>A reply that was left out. Its status is Unknown if the ticket is too old, or another silo's.</summary>
+    /// <summary>
+    /// Returns a reply that the bundle's reply left out. Its status is Unknown if the ticket has expired or comes from
+    /// another silo.
+    /// </summary>
     public Task<GroupReply> CollectAsync(Guid ticket, int place) =>
         _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));

@@ -7,8 +7,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Serves clients on the silo by which they entered: the client library with <see cref="Execute"/>, and applications
-/// with the other calls.
+/// Serves clients on their gateway's silo: the client library with <see cref="Execute"/>, and applications with the
+/// other calls.
 /// </summary>
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name), KnowsVersions]
 internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store)

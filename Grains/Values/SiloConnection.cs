@@ -13,7 +13,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     private readonly Lock _lock = new();
     private volatile RouteTable? _routes;
 
-    // What the silo knew when the routes were brought up to date last.
+    // The ranges that the silo knew when the routes were last updated.
     private volatile RangeMap? _seen;
 
     /// <summary>True, because most groups are led by other silos.</summary>
@@ -35,7 +35,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
         if (current is not { } routes || Choose(routes, group, request.Kind) is not { } asked)
             return GroupReply.Of(GroupReplyStatus.Unavailable);
         GroupReply reply = await AskAsync(routes, group, asked, request);
-        // The reply names the leader, and nothing was proposed: it can be asked at once.
+        // The reply names the leader, and nothing was proposed: the leader can be asked at once.
         return reply.IsRedirect && reply.LeaderHint is { } leader && leader != asked
             ? await AskAsync(routes, group, leader, request)
             : reply;
@@ -72,7 +72,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
             grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains);
         Task<GroupReplyMessage> call = nodes.Network.AskLeaving(node, group, request)
             ?? peer.Execute((byte)request.Kind, Payload.Of(request.Batch));
-        // The call itself tells below how it ended.
+        // This wait does not throw; the call's outcome is checked below.
         await ((Task)call).WaitAsync(nodes.Options.AttemptTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return call.IsCompletedSuccessfully
