@@ -4,7 +4,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
 /// Takes a bundle: the client library's batches for several groups that one silo leads, in one message. The grains of
-/// <see cref="IKvGrain"/> have this interface on silos that say <see cref="GroupReplyMessage.TakesBundles"/>.
+/// <see cref="IKvGrain"/> have this interface on silos whose replies set <see cref="GroupReplyMessage.TakesBundles"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IBundleGrain")]
@@ -22,8 +22,10 @@ public interface IBundleGrain : IGrainWithIntegerKey
 }
 
 /// <summary>The reply to a bundle.</summary>
-/// <param name="Answers">For each batch, the answers of its group's leader on this silo. Null if the batch is late,
-/// had any other outcome, or did not fit; <see cref="IBundleGrain.Collect"/> tells it then.</param>
+/// <param name="Answers">
+/// For each batch, the answers of its group's leader on this silo. Null if the batch is late, had any other outcome, or
+/// did not fit; <see cref="IBundleGrain.Collect"/> then returns its reply.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.BundleReply")]
 public sealed record BundleReplyMessage([property: Id(0)] byte[]?[] Answers, [property: Id(1)] Guid Ticket);

@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
-/// The store, for Orleans applications. The silo that a call enters serves it. The grain's key has no meaning: call
+/// The store, for Orleans applications. The silo that receives a call serves it. The grain's key has no meaning: call
 /// <c>GetGrain&lt;IKvGrain&gt;(0)</c>.
 /// </summary>
 /// <remarks>
@@ -49,7 +49,9 @@ public interface IKvGrain : IGrainWithIntegerKey
     [Alias("Scan")]
     Task<KvPage> Scan(KvScan scan);
 
-    /// <summary>The value of a key with its version and the time that it has left, or null.</summary>
+    /// <summary>
+    /// The value of a key with its version and its remaining time to live; null if the key is missing.
+    /// </summary>
     [Alias("Read"), NeedsUpgradedSilo]
     Task<KvVersionedValue?> Read([Immutable] byte[] key, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable) =>
@@ -64,8 +66,10 @@ public interface IKvGrain : IGrainWithIntegerKey
         KvConsistency consistency = KvConsistency.Linearizable) =>
         Task.WhenAll(keys.Select(key => Read(key, family, consistency)));
 
-    /// <summary>Applies a transaction's writes as one if all its conditions hold, whatever groups own the keys. It
-    /// takes effect at one moment between call and answer.</summary>
+    /// <summary>
+    /// Applies a transaction's writes atomically if all its conditions hold, whatever groups own the keys. It takes
+    /// effect at one moment between call and answer.
+    /// </summary>
     /// <param name="transaction">At least one condition or write, and at most 4 MiB.</param>
     [Alias("Commit"), NeedsUpgradedSilo]
     Task<KvTransactionResult> Commit(KvTransaction transaction) =>

@@ -2,14 +2,18 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Tells the client library which group owns which keys, and the status of nodes and replicas. The silo that a
-/// call enters serves it.</summary>
+/// <summary>
+/// Tells the client library which group owns which keys, and the status of nodes and replicas. The silo that receives a
+/// call serves it.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IRouterGrain")]
 public interface IRouterGrain : IGrainWithIntegerKey
 {
-    /// <summary>Which group owns which keys, as far as the answering silo knows. There are no limits in it while the
-    /// cluster is not formed.</summary>
+    /// <summary>
+    /// Which group owns which keys, as far as the answering silo knows. The reply's <c>Limits</c> are null until the
+    /// cluster has formed.
+    /// </summary>
     [Alias("GetRoutes"), ResponseTimeout("00:00:02")]
     Task<RoutesMessage> GetRoutes();
 

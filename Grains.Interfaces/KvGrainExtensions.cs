@@ -10,28 +10,30 @@ public static class KvGrainExtensions
     private static readonly TimeSpan s_watchRetryPause = TimeSpan.FromMilliseconds(250);
 
     // Not overloads of Put and Delete: C# would take the version 0 for a column family.
-    /// <summary>Sets a key's value if the key has not been written since it had a version.</summary>
+    /// <summary>Sets a key's value if the key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static Task<KvWriteResult> PutIfVersion(
         this IKvGrain grain, byte[] key, byte[] value, long version, TimeSpan? timeToLive = null) =>
         WriteAsync(grain, new KvTransaction().RequireVersion(key, version).Put(key, value, timeToLive));
 
-    /// <summary>Removes a key if it has not been written since it had a version.</summary>
+    /// <summary>Removes a key if it still has the given version.</summary>
     public static Task<KvWriteResult> DeleteIfVersion(this IKvGrain grain, byte[] key, long version) =>
         WriteAsync(grain, new KvTransaction().RequireVersion(key, version).Delete(key));
 
-    /// <summary>Sets a key's value for a time.</summary>
+    /// <summary>Sets a key's value with a time to live.</summary>
     /// <param name="timeToLive">How long the key lives unless it is written again.</param>
     public static Task Put(this IKvGrain grain, byte[] key, byte[] value, TimeSpan timeToLive) =>
         WriteAsync(grain, new KvTransaction().Put(key, value, timeToLive));
 
-    /// <summary>Reads keys, computes and writes as one. If one of the keys changes meanwhile, nothing is written and
-    /// the work runs again.</summary>
+    /// <summary>
+    /// Reads keys, computes and writes in one atomic step. If one of the keys changes meanwhile, nothing is written and
+    /// the work runs again.
+    /// </summary>
     /// <param name="keys">The keys to read, in the default column family.</param>
     /// <param name="work">Gets their values, null for a missing key, and adds its writes to the transaction. It should
     /// have no other effects.</param>
-    /// <returns>The result has a conflict only if a condition failed that the work has added.</returns>
+    /// <returns>The result has a conflict only if one of the work's own conditions failed.</returns>
     /// <exception cref="KvGrainException">Code <c>Conflict</c>: the keys changed in each of 100 attempts.</exception>
     public static async Task<KvTransactionResult> Transact(
         this IKvGrain grain, byte[][] keys, Action<byte[]?[], KvTransaction> work)
@@ -42,7 +44,7 @@ public static class KvGrainExtensions
         for (int attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             if (await TryTransactAsync(grain, keys, work) is { } result) return result;
-            // A random pause keeps rivals from meeting again.
+            // A random pause makes it less likely that competing transactions collide again.
             await Task.Delay(Random.Shared.Next(attempt));
         }
         throw new KvGrainException("Conflict",

@@ -12,7 +12,7 @@ public sealed class KvGrainException : Exception
 {
     public KvGrainException(string code, string message) : base(message) => Code = code;
 
-    /// <summary>One stable word for programs.</summary>
+    /// <summary>A stable, one-word error code that programs can compare.</summary>
     [Id(0)]
     public string Code { get; private set; }
 }

@@ -50,6 +50,6 @@ public sealed record KvScan(
 public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[] Value);
 
 /// <summary>A page of a scan, in the order of the scan.</summary>
-/// <param name="Next">What to ask for next; null if the range holds no more.</param>
+/// <param name="Next">The scan for the next page; null if the range has no more rows.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvPage")]
 public sealed record KvPage([property: Id(0)] KvRow[] Rows, [property: Id(1)] KvScan? Next);

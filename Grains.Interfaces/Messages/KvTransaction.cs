@@ -17,7 +17,7 @@ public sealed class KvTransaction
     /// <summary>The writes, in the order in which they are applied.</summary>
     public IReadOnlyList<KvTransactionWrite> Writes => _writes;
 
-    /// <summary>Requires that a key has not been written since it had a version.</summary>
+    /// <summary>Requires that a key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
     public KvTransaction RequireVersion(byte[] key, long version, KvFamily family = KvFamily.Default) =>
         Add(_conditions, new KvCondition(key, version, null, family));
@@ -26,14 +26,14 @@ public sealed class KvTransaction
     public KvTransaction RequireAbsent(byte[] key, KvFamily family = KvFamily.Default) =>
         RequireVersion(key, 0, family);
 
-    /// <summary>Requires that a key has a value.</summary>
+    /// <summary>Requires that a key has the given value.</summary>
     /// <param name="value">Null is refused.</param>
     public KvTransaction RequireValue(byte[] key, byte[] value, KvFamily family = KvFamily.Default) =>
         Add(_conditions, new KvCondition(key, null, RefuseNull(value), family));
 
     /// <summary>Sets a key's value.</summary>
     /// <param name="value">Null is refused.</param>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public KvTransaction Put(
         byte[] key, byte[] value, TimeSpan? timeToLive = null, KvFamily family = KvFamily.Default) =>
         Add(_writes, new KvTransactionWrite(key, RefuseNull(value), timeToLive, family));
@@ -53,7 +53,7 @@ public sealed class KvTransaction
     }
 }
 
-/// <summary>What a transaction requires of a key.</summary>
+/// <summary>A condition that a transaction places on a key.</summary>
 /// <param name="Version">The version that the key must have; 0 if it must be missing. Null if the value decides.</param>
 /// <param name="Value">The value that the key must have, if there is no version.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvCondition")]
@@ -93,7 +93,7 @@ public sealed record KvWriteResult([property: Id(0)] bool Applied, [property: Id
 
 /// <summary>A value with its version.</summary>
 /// <param name="Version">Grows with every write of the key, also across a delete.</param>
-/// <param name="TimeLeft">How much longer the key lives unless it is written again; null for ever.</param>
+/// <param name="TimeLeft">How much longer the key lives unless it is written again; null if it never expires.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvVersionedValue")]
 public sealed record KvVersionedValue(
     [property: Id(0)] byte[] Value, [property: Id(1)] long Version, [property: Id(2)] TimeSpan? TimeLeft = null);

@@ -17,7 +17,7 @@ public sealed record KvWatch(
     [Id(4), EditorBrowsable(EditorBrowsableState.Never)]
     public string? Silo { get; init; }
 
-    /// <summary>Watches the keys that begin with some bytes.</summary>
+    /// <summary>Watches the keys that begin with the given bytes.</summary>
     public static KvWatch Prefix(byte[] prefix)
     {
         ArgumentNullException.ThrowIfNull(prefix);
@@ -53,6 +53,6 @@ public sealed record KvChange([property: Id(0)] KvChangeKind Kind, [property: Id
 
 /// <summary>The next changes of a watch.</summary>
 /// <param name="Changes">Empty if nothing changed for some seconds.</param>
-/// <param name="Next">What to ask for next.</param>
+/// <param name="Next">The watch to pass to the next call.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvChangePage")]
 public sealed record KvChangePage([property: Id(0)] KvChange[] Changes, [property: Id(1)] KvWatch Next);

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <param name="Answers">One answer for each command or read, in the store's own format; empty if there is no
 /// answer.</param>
 /// <param name="LeaderHint">The node believed to lead the group; null if unknown.</param>
-/// <param name="ServedBy">The silo that took the call. From this a client learns where its gateway leads.</param>
+/// <param name="ServedBy">The silo that took the call. From this a client learns which silo its gateway is.</param>
 /// <param name="Reason">Why the asked replica cannot serve, in words; null if the status is enough.</param>
 /// <param name="LeaderSilo">The silo that hosts the hinted node; null if unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -100,11 +100,11 @@ public sealed record PeerInfo(
     [property: Id(6)] string? Reason, [property: Id(7)] ulong Incarnation, [property: Id(8)] int Activations,
     [property: Id(9)] byte[] Descriptor);
 
-/// <summary>Makes arrays of byte payloads, as Orleans sends them.</summary>
+/// <summary>Converts payloads to the byte arrays that Orleans sends.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Payload
 {
-    /// <summary>The array that holds exactly these bytes, without copying it if there is one; else a copy.</summary>
+    /// <summary>The underlying array if it holds exactly these bytes; otherwise a copy.</summary>
     public static byte[] Of(ReadOnlyMemory<byte> bytes) =>
         MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> segment) && segment.Array is { } array
         && segment.Offset == 0 && segment.Count == array.Length
