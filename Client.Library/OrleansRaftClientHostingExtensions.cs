@@ -12,8 +12,10 @@ public static class OrleansRaftClientHostingExtensions
 {
     /// <summary>Finds the cluster's silos through its seeds, and registers <c>IKeyValueStore</c> and
     /// <c>IClusterAdministration</c>.</summary>
-    /// <param name="seeds">Hosts separated by commas, such as <c>host-a,host-b:11110</c>. One that answers is enough.
-    /// Default: the setting <c>OrleansRaft:Seeds</c>, or else this machine.</param>
+    /// <param name="seeds">
+    /// Hosts separated by commas, such as <c>host-a,host-b:11110</c>. Only one of them needs to answer. Default: the
+    /// setting <c>OrleansRaft:Seeds</c>, or else this machine.
+    /// </param>
     /// <param name="configure">Changes the timeouts and limits of the store's client.</param>
     /// <exception cref="ArgumentException">A host or its port is invalid.</exception>
     public static IClientBuilder UseOrleansRaft(this IClientBuilder builder, string? seeds = null,
@@ -21,8 +23,10 @@ public static class OrleansRaftClientHostingExtensions
         builder.UseOrleansRaftClustering(seeds).AddOrleansRaftClient(configure);
 
     /// <summary>Finds the cluster's silos through its seeds, without adding the store's client.</summary>
-    /// <param name="seeds">Hosts separated by commas, such as <c>host-a,host-b:11110</c>. One that answers is enough.
-    /// Default: the setting <c>OrleansRaft:Seeds</c>, or else this machine.</param>
+    /// <param name="seeds">
+    /// Hosts separated by commas, such as <c>host-a,host-b:11110</c>. Only one of them needs to answer. Default: the
+    /// setting <c>OrleansRaft:Seeds</c>, or else this machine.
+    /// </param>
     /// <exception cref="ArgumentException">A host or its port is invalid.</exception>
     public static IClientBuilder UseOrleansRaftClustering(this IClientBuilder builder, string? seeds = null)
     {

@@ -7,10 +7,10 @@ namespace Orleans.Raft.Client;
 /// Puts batches that leave for the same silo at the same moment into one message, because a message costs far more than
 /// its content. A batch waits only for work that is queued already, never for a timer. Any thread may call it.
 /// </summary>
-/// <param name="send">Sends batches that go the same way, and gives each its reply.</param>
+/// <param name="send">Sends batches that have the same grain key and kind, and gives each its reply.</param>
 internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler)
 {
-    /// <summary>A bundle is closed when it has so many bytes or batches.</summary>
+    /// <summary>A bundle is closed when it has this many bytes or batches.</summary>
     internal const int FullBytes = 256 << 10;
     internal const int FullBatches = 64;
 
@@ -83,7 +83,7 @@ internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, Task
     }
 }
 
-/// <summary>A batch on its way, and the promise of its reply.</summary>
+/// <summary>A batch to send, and the task that completes with its reply.</summary>
 /// <param name="key">The grain key that leads to the silo of the group's leader.</param>
 internal sealed class WaitingBatch(int key, GroupId group, GroupRequest request) : TaskCompletionSource<GroupReply>
 {
@@ -91,6 +91,6 @@ internal sealed class WaitingBatch(int key, GroupId group, GroupRequest request)
 
     public GroupRequest Request => request;
 
-    /// <summary>What the batches of one bundle have in common.</summary>
+    /// <summary>The grain key and request kind, which all batches of one bundle share.</summary>
     public (int Key, RequestKind Kind) Way => (key, request.Kind);
 }

@@ -13,7 +13,7 @@ internal sealed class ClusterAdministration(
     private const int MaxFailures = 3;
     private const int Routers = 64;
 
-    /// <summary>How many routers are asked to find a gateway that is newer than 0.1.0, beyond one for each node.</summary>
+    /// <summary>The search for a gateway newer than 0.1.0 asks one router per node, plus this many.</summary>
     private const int SpareTries = 8;
 
     private int _key;

@@ -45,7 +45,7 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
         await Task.WhenAll(late);
     }
 
-    /// <summary>Waits until a call ends or its time is up. The call itself tells how it ended.</summary>
+    /// <summary>Waits until a call ends or its time is up. Does not throw; the call's task holds the outcome.</summary>
     public async Task EndAsync(Task call)
     {
         await call.WaitAsync(attemptTimeout)

@@ -11,7 +11,7 @@ internal sealed class GatewayKeys
     /// back.</summary>
     public const int Keys = 256;
 
-    /// <summary>While no known key leads to a group's leader, one call in so many tries a new key.</summary>
+    /// <summary>While no known key leads to a group's leader, one call in this many tries a new key.</summary>
     private const int ExplorePeriod = 16;
 
     /// <summary>The most batches that a group sends alone after it was late in a bundle.</summary>
@@ -60,8 +60,10 @@ internal sealed class GatewayKeys
         }
     }
 
-    /// <summary>A group that is late again and again travels alone for longer each time, so that it seldom holds up the
-    /// others.</summary>
+    /// <summary>
+    /// Records whether a group was late in a bundle. A group that is repeatedly late stays out of bundles for longer
+    /// each time, so that it seldom delays the others.
+    /// </summary>
     /// <param name="wasLate">Whether its reply had to be collected, for whatever reason.</param>
     public void NoteBundled(uint group, bool wasLate)
     {
@@ -73,8 +75,10 @@ internal sealed class GatewayKeys
     }
 
     /// <summary>Records an answer: to which silo the key leads, and which silo leads the group.</summary>
-    /// <param name="cannotServe">Whether the silo could not serve the group and knows no silo that can. It may be cut
-    /// off from the others, which are asked first then.</param>
+    /// <param name="cannotServe">
+    /// Whether the silo could not serve the group and knows no silo that can. It may be cut off from the other silos,
+    /// so those are asked first.
+    /// </param>
     public void Learn(
         uint group, int key, string servedBy, string? leader, bool cannotServe = false, bool takesBundles = false)
     {

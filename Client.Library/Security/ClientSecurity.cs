@@ -37,13 +37,13 @@ internal sealed class ClientSecurity : IDisposable
         });
     }
 
-    /// <summary>Null if traffic is plain.</summary>
+    /// <summary>The client's TLS settings; null if traffic is not encrypted.</summary>
     public ClusterTls? Tls { get; }
 
     /// <summary>The last failure to connect that may be due to TLS or the token; null if there was none.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The last such failure that another attempt cannot mend; null if there was none.</summary>
+    /// <summary>The last such failure that a retry cannot fix; null if there was none.</summary>
     public string? Refusal => _refusal;
 
     public void Protect(IConnectionBuilder builder)
