@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Embedded;
 
-/// <content>What can be done to single nodes while the cluster runs.</content>
+/// <content>Operations on single nodes of a running cluster.</content>
 public sealed partial class EmbeddedCluster
 {
     public Task KillAsync(NodeName node, CancellationToken cancellationToken = default) => ControlAsync(async () =>
@@ -71,7 +71,7 @@ public sealed partial class EmbeddedCluster
         return Task.CompletedTask;
     }, cancellationToken);
 
-    /// <summary>An isolated node must not conduct a recovery: it would take all others for lost.</summary>
+    /// <summary>An isolated node must not conduct a recovery: it would consider all other nodes lost.</summary>
     private Task<GroupReply> RecoverAsync(RecoverRequest request) =>
         _nodes.Values.Where(node => node.CanRecover && !_network.IsIsolated(node.Name)).MinBy(node => node.Name)
             ?.RecoverAsync(request) ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));

@@ -112,7 +112,7 @@ public sealed partial class EmbeddedCluster
         }
     }
 
-    /// <summary>Starts one node of a cluster that runs, or one that joins it.</summary>
+    /// <summary>Starts an existing or a new node in a running cluster.</summary>
     /// <exception cref="AdministrationRefusedException">Its data cannot be used.</exception>
     /// <exception cref="UnavailableException">The cluster did not let it in.</exception>
     private async Task StartNodeAsync(NodeName name, CancellationToken cancellationToken)

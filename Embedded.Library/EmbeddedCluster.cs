@@ -62,8 +62,9 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem.</exception>
     /// <exception cref="FormationException">Too few nodes have their data, or the cluster was formed with another
     /// configuration.</exception>
-    /// <exception cref="IOException">The disk refuses, or holds something that is not what was written, on too many
-    /// nodes; or another process uses the data directory.</exception>
+    /// <exception cref="IOException">
+    /// The disk fails or holds damaged data on too many nodes, or another process uses the data directory.
+    /// </exception>
     public static async Task<EmbeddedCluster> StartAsync(EmbeddedOptions options)
     {
         IReadOnlyList<string> problems = options.Validate();

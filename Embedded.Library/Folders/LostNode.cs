@@ -3,11 +3,11 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Embedded;
 
 /// <summary>A node that does not run because its data is gone or cannot be used.</summary>
-/// <param name="Cause">What is wrong with its data, in whole sentences.</param>
+/// <param name="Cause">The problem with the node's data, in whole sentences.</param>
 /// <param name="Folder">Where its data is, or was.</param>
 /// <param name="HasRemains">Whether files are left there that must be moved away before the node can start
 /// empty.</param>
-/// <param name="Failure">What the disk or the storage reported; null if they reported nothing.</param>
+/// <param name="Failure">The error of the disk or the storage; null if there was none.</param>
 internal sealed record LostNode(NodeName Name, string Cause, string Folder, bool HasRemains, Exception? Failure = null)
 {
     /// <summary>Says why the node does not run and what to do about it.</summary>

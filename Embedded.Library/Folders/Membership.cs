@@ -9,10 +9,10 @@ internal sealed class Membership
 {
     private readonly OpenedNode[] _witnesses;
 
-    /// <param name="witnesses">At least one, all of one cluster.</param>
+    /// <param name="witnesses">The nodes whose records are read: at least one, all from the same cluster.</param>
     public Membership(OpenedNode[] witnesses)
     {
-        // The folders of expelled nodes know nothing of the recovery, however many of them are back.
+        // Ignore the folders of expelled nodes, however many there are: their records predate the recovery.
         var expelled = witnesses.SelectMany(witness => witness.Record!.Expelled).Select(node => node.Store).ToHashSet();
         _witnesses = witnesses = Array.FindAll(witnesses, witness => !expelled.Contains(witness.Storage.StoreId));
         if (witnesses.Length == 0)

@@ -6,11 +6,13 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Embedded;
 
 /// <summary>A node's open storage.</summary>
-/// <param name="Record">What the node knows of its cluster; null if it belongs to none yet.</param>
+/// <param name="Record">The node's record of its cluster; null if it belongs to none yet.</param>
 internal sealed record OpenedNode(NodeName Name, INodeStorage Storage, FormationRecord? Record);
 
-/// <summary>Where the nodes keep their data: a folder of each node's name in the data directory, unless the options say
-/// otherwise.</summary>
+/// <summary>
+/// Where the nodes keep their data: one folder per node, named after it, in the data directory, unless the options say
+/// otherwise.
+/// </summary>
 internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
 {
     public const int MaxNameLength = 64;
@@ -60,8 +62,9 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
         }
     }
 
-    /// <summary>What a node's folder holds. Storage that is no folder counts as a store, because only opening it can
-    /// tell.</summary>
+    /// <summary>
+    /// Inspects a node's folder. Storage that is not a folder counts as a store, because only opening it can tell.
+    /// </summary>
     /// <exception cref="DiskException">The folder cannot be read.</exception>
     public async Task<DirectoryContent> InspectAsync(NodeName node)
     {
@@ -71,8 +74,8 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
     }
 
     /// <summary>Opens a node's storage. If there is none, a new one is created.</summary>
-    /// <exception cref="IOException">The disk refuses, or holds something that is not what was written.</exception>
-    /// <exception cref="FormationException">What the storage says of its cluster cannot be read.</exception>
+    /// <exception cref="IOException">The disk fails or holds damaged data.</exception>
+    /// <exception cref="FormationException">The storage's record of its cluster cannot be read.</exception>
     public async Task<OpenedNode> OpenAsync(NodeName node)
     {
         var context = new StorageContext
@@ -119,7 +122,7 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
         return isOwn ? null : Foreign(node, $"the data of {owner}");
     }
 
-    /// <summary>A node whose folder holds something else than its data.</summary>
+    /// <summary>A node whose folder holds something other than its data.</summary>
     public LostNode Foreign(OpenedNode node, string found) => new(
         node.Name, $"{PlaceOf(node.Name)} holds {found}.", PlaceOf(node.Name), HasRemains: node.Record is not null);
 

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Embedded;
 
 /// <summary>The nodes of a store that is about to start.</summary>
 /// <param name="Root">The data directory.</param>
-/// <param name="Formation">What the cluster was formed with; null if it has yet to form.</param>
+/// <param name="Formation">The cluster's formation record; null if it has not formed yet.</param>
 /// <param name="Members">All nodes of the cluster.</param>
 /// <param name="Opened">The nodes that can start.</param>
 internal sealed record StoreRoster(

@@ -24,7 +24,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
         {
             foreach (NodeName node in options.NodeNames) await OpenAsync(node);
             await FindMembersAsync();
-            // Later nodes can have any name, and perhaps only these are left.
+            // Nodes that joined later can have any name, and they may be the only ones left.
             foreach (NodeName node in await folders.FindOthersAsync([.. _opened.Keys, .. _lost.Keys]))
                 await OpenAsync(node);
             return await FindMembersAsync() is { } members ? await ReadFormedAsync(members) : await MakeNewAsync();
@@ -48,7 +48,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
             var members = new Membership(MainCluster(formed));
             NodeName[] others = [.. members.Nodes.Where(node => !_opened.ContainsKey(node) && !_lost.ContainsKey(node))];
             if (others.Length == 0) return members;
-            // Their records may tell of more nodes.
+            // Their records may list more nodes.
             foreach (NodeName node in others) await OpenAsync(node);
         }
     }

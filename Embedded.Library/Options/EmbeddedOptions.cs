@@ -9,7 +9,7 @@ namespace Orleans.Raft.Embedded;
 /// <summary>How to run a whole cluster in one process.</summary>
 public sealed record EmbeddedOptions
 {
-    /// <summary>Each node has a folder of its name in here. Default <c>data</c>.</summary>
+    /// <summary>The directory that holds one folder per node, named after the node. Default <c>data</c>.</summary>
     public string DataDirectory { get; init; } = "data";
 
     /// <summary>How many nodes a new store has: 1 to 64, default 3. With fewer than 3, each group has fewer replicas
@@ -21,7 +21,7 @@ public sealed record EmbeddedOptions
         init => AskedNodes = value;
     }
 
-    /// <summary>What <see cref="Nodes"/> was set to; null if it was not.</summary>
+    /// <summary>The value that <see cref="Nodes"/> was set to; null if it was not set.</summary>
     internal int? AskedNodes { get; init; }
 
     /// <summary>How many groups a new cluster has. Default null: 4 in a new cluster. An existing store may only be
@@ -35,8 +35,10 @@ public sealed record EmbeddedOptions
     /// followed by the zones of nodes that join later. Default null: no zones.</summary>
     public IReadOnlyList<string>? Zones { get; init; }
 
-    /// <summary>False acknowledges writes before they are on the disk: a power failure may then lose acknowledged
-    /// writes. Default true.</summary>
+    /// <summary>
+    /// If false, writes are acknowledged before they are on the disk: a power failure may then lose acknowledged
+    /// writes. Default true.
+    /// </summary>
     public bool FlushToDisk { get; init; } = true;
 
     /// <summary>Whether the store starts even if most nodes have lost their data, so that it can be sent a
@@ -45,8 +47,10 @@ public sealed record EmbeddedOptions
 
     public ReplicaOptions Replica { get; init; } = new();
 
-    /// <summary>How the cluster looks after itself. A new cluster's groups have
-    /// <see cref="PlacementOptions.ReplicaCount"/> replicas from the beginning.</summary>
+    /// <summary>
+    /// The settings of the controller, which manages the cluster. A new cluster's groups have
+    /// <see cref="PlacementOptions.ReplicaCount"/> replicas from the beginning.
+    /// </summary>
     public ControllerOptions Controller { get; init; } = new();
 
     /// <summary>See <see cref="StoreNodeOptions.LogSegmentBytes"/>. Default 32 MiB.</summary>
@@ -58,8 +62,10 @@ public sealed record EmbeddedOptions
 
     public ILoggerFactory LoggerFactory { get; init; } = NullLoggerFactory.Instance;
 
-    /// <summary>Opens a node's storage somewhere else than in <see cref="DataDirectory"/>, such as in a database.
-    /// Default null: the storage is in <see cref="DataDirectory"/>.</summary>
+    /// <summary>
+    /// Opens a node's storage outside <see cref="DataDirectory"/>, such as in a database. Default null: the storage is
+    /// in <see cref="DataDirectory"/>.
+    /// </summary>
     public Func<NodeName, StorageContext, Task<INodeStorage>>? OpenStorage { get; init; }
 
     public const int MaxNodes = 64;
