@@ -78,7 +78,9 @@ public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, 
 
 /// <summary>What a recovery would do, and what may be missing afterwards.</summary>
 /// <param name="Lines">The plan in words.</param>
-/// <param name="Consent">Stands for this plan's losses. A recovery that would lose more is refused.</param>
+/// <param name="Consent">
+/// A token that identifies the losses in this plan. A recovery that would lose more is refused.
+/// </param>
 /// <param name="Lost">The nodes that would be expelled. Make sure that they do not run: the node that made the plan may
 /// only be cut off from them.</param>
 public sealed record RecoveryPlan(IReadOnlyList<string> Lines, string Consent, IReadOnlyList<NodeName> Lost);

@@ -57,8 +57,10 @@ public sealed record DrainNodeRequest(NodeName Node, bool Undo = false) : Admini
 /// </summary>
 public sealed record RemoveNodeRequest(NodeName Node) : AdministrationRequest;
 
-/// <summary>A node lost its disk: its replicas are replaced elsewhere, and its name is free for one with a new
-/// disk.</summary>
+/// <summary>
+/// Declares that a node has lost its disk. Its replicas are replaced elsewhere, and a node with a new disk may then use
+/// its name.
+/// </summary>
 public sealed record ReplaceNodeRequest(NodeName Node) : AdministrationRequest;
 
 /// <summary>Switches automatic load balancing on or off. Repairs continue either way.</summary>
@@ -69,7 +71,11 @@ public sealed record BalanceStatusRequest : AdministrationRequest;
 
 /// <summary>Lets a group that has lost its majority for good go on from the best copy left. Nodes that do not answer
 /// are expelled from the cluster. A group that has a majority is refused.</summary>
-/// <param name="Group">Null: every group without a majority, including the meta group.</param>
-/// <param name="Consent">Null only asks for <see cref="AdministrationAnswer.Recovery"/>. To carry out that plan and
-/// accept its loss, pass its <see cref="RecoveryPlan.Consent"/>.</param>
+/// <param name="Group">
+/// The group to recover, or null for every group without a majority, including the meta group.
+/// </param>
+/// <param name="Consent">
+/// If null, the request only asks for <see cref="AdministrationAnswer.Recovery"/>. To carry out that plan and accept
+/// its loss, pass its <see cref="RecoveryPlan.Consent"/>.
+/// </param>
 public sealed record RecoverRequest(GroupId? Group, string? Consent = null) : AdministrationRequest;

@@ -54,8 +54,8 @@ public sealed record ClusterStatus(
 
 /// <summary>A group. <paramref name="Leader"/> is null while none is known.</summary>
 /// <param name="Term">The leader's term or, without a leader, the highest term of any replica.</param>
-/// <param name="Start">Inclusive; empty: unbounded.</param>
-/// <param name="End">Exclusive; empty: unbounded.</param>
+/// <param name="Start">The inclusive start of the range; empty if it is unbounded.</param>
+/// <param name="End">The exclusive end of the range; empty if it is unbounded.</param>
 public sealed record GroupStatus(
     GroupId Group, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, NodeName? Leader, Term Term, LogIndex Commit);
 

@@ -48,8 +48,8 @@ public interface IKeyValueStore
         CancellationToken cancellationToken = default);
 
     /// <summary>Replaces a value if it is what the caller expects.</summary>
-    /// <param name="expected">Null: the key must be missing.</param>
-    /// <param name="replacement">Null: the key is removed.</param>
+    /// <param name="expected">Null if the key must be missing.</param>
+    /// <param name="replacement">Null to remove the key.</param>
     Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
         ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default);
@@ -128,7 +128,7 @@ public interface IKeyValueStore
     /// have no other effects. Its reads are checked only at the commit, so a run that is later discarded may see values
     /// from different moments.
     /// </param>
-    /// <returns>What the work returned when its writes were applied.</returns>
+    /// <returns>The result of the run whose writes were applied.</returns>
     /// <exception cref="ConflictException">
     /// Every attempt conflicted with another writer; nothing was written.
     /// </exception>
@@ -207,7 +207,9 @@ public readonly record struct WriteOperation(
     {
     }
 
-    /// <summary>How long the key lives unless it is written again; null: for ever. Has no effect on a delete.</summary>
+    /// <summary>
+    /// How long the key lives unless it is written again; null if it never expires. Has no effect on a delete.
+    /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 }
 

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A range of keys, in byte-wise order. The default value holds all keys.</summary>
-/// <param name="Start">Inclusive; empty: from the first key on.</param>
-/// <param name="End">Exclusive; empty: to the last key.</param>
+/// <param name="Start">The inclusive start; empty to start at the first key.</param>
+/// <param name="End">The exclusive end; empty to go on to the last key.</param>
 public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
 {
     /// <summary>All keys.</summary>

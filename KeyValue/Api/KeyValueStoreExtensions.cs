@@ -23,8 +23,8 @@ public static class KeyValueStoreExtensions
     }
 
     /// <summary>Sets a key's value if the key still has the given version.</summary>
-    /// <param name="ifVersion">0: the key must be missing.</param>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null: for ever.</param>
+    /// <param name="ifVersion">0 if the key must be missing.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static Task<WriteResult> PutAsync(
         this IKeyValueStore store, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
         long ifVersion, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>

@@ -1,8 +1,10 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What to watch on a node that is up. A node of version 0.1.0 tells only its version.</summary>
-/// <param name="Version">The version of the store that the node runs. Empty if a gateway of version 0.1.0 was
-/// asked, which passes none of this on.</param>
+/// <summary>The health figures of a running node. A node of version 0.1.0 reports only its version.</summary>
+/// <param name="Version">
+/// The version of the store that the node runs. Empty if the status came through a gateway of version 0.1.0, because
+/// such a gateway forwards no health figures.
+/// </param>
 public sealed record NodeHealth(string Version)
 {
     /// <summary>The space left on the node's disk, or in a slot's quota; null if it is unknown.</summary>

@@ -21,15 +21,20 @@ public sealed record StoreLimits
     /// </summary>
     public int MaxBatchBytes { get; init; } = 4 << 20;
 
-    /// <summary>Writes of one session that are in flight or whose answers are kept. Default 1,024, at most
-    /// 65,536.</summary>
+    /// <summary>
+    /// How many writes of one session may be in flight or have their answers kept. Default 1,024, at most 65,536.
+    /// </summary>
     public int SessionWindow { get; init; } = 1024;
 
-    /// <summary>Bytes of values in the kept answers of one session. Default 4 MiB; two values must fit.</summary>
+    /// <summary>
+    /// How many bytes of values a session may keep in its answers. Default 4 MiB; two values must fit.
+    /// </summary>
     public int SessionAnswerBytes { get; init; } = 4 << 20;
 
-    /// <summary>Sessions open at the same time in one group; more are answered by <see cref="AnswerStatus.Busy"/>.
-    /// Default 100,000.</summary>
+    /// <summary>
+    /// How many sessions may be open in one group. A request for another is answered <see cref="AnswerStatus.Busy"/>.
+    /// Default 100,000.
+    /// </summary>
     public int MaxSessions { get; init; } = 100_000;
 
     /// <summary>Bytes of rows in one page of a scan, except that one row always fits. Default 1 MiB.</summary>
@@ -51,8 +56,8 @@ public sealed record StoreLimits
         Check(MaxBatchBytes <= 1 << 30 && MaxBatchBytes >= (2L * MaxValueBytes) + MaxKeyBytes + 64,
             "MaxBatchBytes must hold two values, a key and 64 bytes, and be at most 1 GiB.");
         Check(SessionWindow is >= 1 and <= 1 << 16, "SessionWindow must be 1 to 65,536.");
-        // Room for two values guarantees room for the oldest unanswered write, since less than one value was kept after
-        // it.
+        // Room for two values guarantees room for the answer to the oldest unanswered write, because the answers kept
+        // for later writes take less than one value.
         Check(SessionAnswerBytes >= 2L * MaxValueBytes && SessionAnswerBytes <= 1 << 30,
             "SessionAnswerBytes must hold two values and be at most 1 GiB.");
         Check(MaxSessions is >= 1 and <= 10_000_000, "MaxSessions must be 1 to 10,000,000.");

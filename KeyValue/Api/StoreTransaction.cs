@@ -24,7 +24,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
     public IReadOnlyList<WriteOperation> Writes => _writes;
 
     /// <summary>Requires that a key still has the given version.</summary>
-    /// <param name="version">0: the key must be missing.</param>
+    /// <param name="version">0 if the key must be missing.</param>
     public StoreTransaction RequireVersion(ReadOnlyMemory<byte> key, long version,
         ColumnFamily family = ColumnFamily.Default)
     {
@@ -64,7 +64,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
         RequireValue(Text.Encode(key), Text.Encode(value));
 
     /// <summary>Sets a key's value.</summary>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null: for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public StoreTransaction Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive = null,
         ColumnFamily family = ColumnFamily.Default)
     {
@@ -94,7 +94,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
     /// Reads a key, and requires that it has not changed when the transaction commits. A key that this transaction has
     /// written is read as written, with version 0.
     /// </summary>
-    /// <returns>Null: the key is missing.</returns>
+    /// <returns>Null if the key is missing.</returns>
     public async Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default)
     {
@@ -110,7 +110,7 @@ public sealed class StoreTransaction(IKeyValueStore store)
         VersionedValue? found = await store.ReadAsync(key, new ReadOptions(family), cancellationToken);
         lock (_lock)
         {
-            // Another read of the same key may have come first: one answer for both.
+            // Another read of the same key may have finished first. Both must return the same answer.
             if (!_known.TryAdd((family, key), found)) return _known[(family, key)];
             RequireVersion(key, found?.Version ?? 0, family);
         }

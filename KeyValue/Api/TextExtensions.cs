@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 public static class TextExtensions
 {
     /// <summary>Sets a key's value.</summary>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null: for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static Task PutAsync(this IKeyValueStore store, string key, string value, TimeSpan? timeToLive = null,
         CancellationToken cancellationToken = default) =>
         store.PutAsync(key, Text.Encode(value).AsMemory(), timeToLive, cancellationToken);
@@ -65,7 +65,7 @@ public static class TextExtensions
     }
 
     /// <summary>Sets a key's value to an object as JSON.</summary>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null: for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static Task PutJsonAsync<T>(this IKeyValueStore store, string key, T value, TimeSpan? timeToLive = null,
         JsonSerializerOptions? json = null, CancellationToken cancellationToken = default) =>
         store.PutAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, json).AsMemory(), timeToLive, cancellationToken);
@@ -81,7 +81,7 @@ public static class TextExtensions
     }
 
     /// <summary>Sets a key's value to an object as JSON.</summary>
-    /// <param name="timeToLive">How long the key lives unless it is written again; null: for ever.</param>
+    /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static StoreTransaction PutJson<T>(this StoreTransaction transaction, string key, T value,
         TimeSpan? timeToLive = null, JsonSerializerOptions? json = null)
     {

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a transaction requires of a key.</summary>
+/// <summary>A condition that a transaction places on one key.</summary>
 /// <param name="Version">
-/// The version that the key must have, or 0 if it must be missing. Null: the value is compared instead.
+/// The version that the key must have, or 0 if it must be missing. If null, the value is compared instead.
 /// </param>
 /// <param name="Value">The value that the key must have, if <paramref name="Version"/> is null.</param>
 public readonly record struct TransactionCondition(

@@ -13,7 +13,7 @@ public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyL
 
 /// <summary>A condition that did not hold.</summary>
 /// <param name="Condition">The condition's index in <see cref="StoreTransaction.Conditions"/>.</param>
-/// <param name="Version">The version that the key had; 0: the key was missing.</param>
+/// <param name="Version">The version that the key had; 0 if the key was missing.</param>
 public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version);
 
 /// <summary>The result of a conditional write.</summary>

@@ -2,12 +2,12 @@ using System.Text;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a key held when it was read.</summary>
+/// <summary>A key's value, version and remaining time to live when it was read.</summary>
 /// <param name="Value">The value. The caller must not change it.</param>
 /// <param name="Version">
 /// Grows with every write of the key, even after a delete, so a key never has the same version twice.
 /// </param>
-/// <param name="TimeLeft">How much longer the key lives unless it is written again; null: for ever.</param>
+/// <param name="TimeLeft">How much longer the key lives unless it is written again; null if it never expires.</param>
 public sealed record VersionedValue(ReadOnlyMemory<byte> Value, long Version, TimeSpan? TimeLeft = null)
 {
     /// <summary>The value as UTF-8 text.</summary>
