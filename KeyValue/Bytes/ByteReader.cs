@@ -3,8 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Reads what <see cref="ByteBuffer"/> wrote. Never throws: a method answers false if the bytes are not there
-/// or wrong.</summary>
+/// <summary>
+/// Reads what <see cref="ByteBuffer"/> wrote. It never throws: a method returns false if the bytes are missing or
+/// malformed.
+/// </summary>
 internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     public ReadOnlySpan<byte> Rest { get; private set; } = bytes;
@@ -35,7 +37,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return true;
     }
 
-    /// <summary>Every number has one form only: a longer one than needed is refused.</summary>
+    /// <summary>Reads a varint. An encoding longer than necessary is refused, so each number has only one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryVarint(out ulong value)
     {
