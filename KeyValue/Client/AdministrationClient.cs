@@ -3,16 +3,17 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Asks the controller, wherever it is: the leader of the meta group.</summary>
-/// <param name="timeout">How long to look for it.</param>
+/// <summary>Sends administrators' requests to the controller, which runs on the meta group's leader.</summary>
+/// <param name="timeout">How long to keep trying to reach the controller.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AdministrationClient(IStoreConnection connection, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Sends a request until it is answered.</summary>
-    /// <exception cref="UnavailableException">Nobody answered in time; what was asked for may still happen.
-    /// Requests may be repeated.</exception>
+    /// <exception cref="UnavailableException">
+    /// The controller did not answer in time. The request may still take effect, and is safe to repeat.
+    /// </exception>
     public async Task<AdministrationAnswer> AskAsync(
         AdministrationRequest request, CancellationToken cancellationToken = default)
     {

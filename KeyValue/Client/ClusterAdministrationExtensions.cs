@@ -1,6 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Whole jobs on top of <see cref="IClusterAdministration.AdministerAsync"/>.</summary>
+/// <summary>
+/// Runs a request to completion by repeatedly calling <see cref="IClusterAdministration.AdministerAsync"/>.
+/// </summary>
 public static class ClusterAdministrationExtensions
 {
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(200);

@@ -38,10 +38,10 @@ internal sealed class Convoy : IDisposable
             Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Completes when the lanes that wait for late ones leave; null if none waits.</summary>
+    /// <summary>Completes when the waiting lanes may send their batches; null if no lane waits.</summary>
     public Task? Boarding => Volatile.Read(ref _waiting)?.Task;
 
-    /// <summary>A lane's batch leaves.</summary>
+    /// <summary>Records that a lane has sent a batch.</summary>
     public void Depart(object lane)
     {
         lock (_lock)
@@ -52,7 +52,7 @@ internal sealed class Convoy : IDisposable
         }
     }
 
-    /// <summary>A lane's batch is back.</summary>
+    /// <summary>Records that a lane's batch has returned.</summary>
     /// <param name="mayWait">False if the lane gains nothing by waiting for the others.</param>
     /// <returns>Completes when the lane's next batch should leave.</returns>
     public Task ReturnAsync(object lane, bool mayWait = true)
@@ -90,7 +90,7 @@ internal sealed class Convoy : IDisposable
         }
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Starts the wait for the other lanes. The caller holds the lock.</summary>
     private void StartWaiting(long departed)
     {
         _waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -99,7 +99,7 @@ internal sealed class Convoy : IDisposable
         _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, limit)), Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Releases the waiting lanes and starts the next convoy. The caller holds the lock.</summary>
     private void End()
     {
         _away.Clear();

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The calls of one client to one group that travel together. One batch is on its way at a time; what comes meanwhile
-/// forms the next one, so batches grow with the load by themselves.
+/// Batches one client's calls to one group. Only one batch is in flight at a time. Calls that arrive meanwhile form the
+/// next batch, so batches grow with the load.
 /// </summary>
 internal abstract class GroupLane(KvClient client, GroupId group, RequestKind kind)
 {
@@ -15,7 +15,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private readonly List<PendingOperation> _batch = [];
     private volatile bool _pumping;
 
-    // When the next batch should leave, if not at once.
+    // Completes when the next batch should be sent.
     private Task _together = Task.CompletedTask;
 
     // The range map against which failed calls were last checked for rerouting.
@@ -43,7 +43,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_pumping) return;
             _pumping = true;
         }
-        // At the end of the queue: callers that are about to run add their calls to the first batch.
+        // Start at the end of the scheduler's queue, so that callers about to run can still join the first batch.
         _ = Task.Factory.StartNew(static lane => ((GroupLane)lane!).PumpAsync(), this, CancellationToken.None,
             TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
     }
@@ -82,7 +82,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private async Task PumpAsync()
     {
-        // A lane that was idle leaves with the lanes that are waiting, or it would send its first call alone.
+        // A lane that was idle joins the waiting lanes. Otherwise it would send its first call alone.
         if (Convoy?.Boarding is { } boarding)
         {
             await boarding;
@@ -98,7 +98,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
                 Settle();
                 if (retry is { } urgency) await PrepareNextAsync(urgency, ++failures);
             }
-            // A reply that makes no sense, or a broken connection object: the callers must hear of it, not wait for
+            // The reply is invalid or the connection object is broken. Fail the calls now, so that they do not wait for
             // their deadline.
 #pragma warning disable CA1031
             catch (Exception failure)
@@ -202,7 +202,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             Descriptor: Client.OwnersOf(operation, Kind).Owner));
     }
 
-    /// <summary>Fills the batch from the queue; false ends the pump.</summary>
+    /// <summary>Fills the batch from the queue. Returns false, which ends the pump, if no call is left.</summary>
     private bool TakeBatch()
     {
         lock (_lock)

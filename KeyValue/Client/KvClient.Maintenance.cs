@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <content>What backups, restores and checks need from their client.</content>
+/// <content>The client's support for backups, restores and checks.</content>
 public sealed partial class KvClient
 {
     internal TimeProvider Time => _time;
@@ -10,7 +10,7 @@ public sealed partial class KvClient
         lock (_lock) return _random.Next();
     }
 
-    /// <summary>Loads fresh routes, and makes sure that all nodes know the requests of maintenance.</summary>
+    /// <summary>Loads fresh routes, and checks that all nodes support maintenance requests.</summary>
     internal async Task PrepareMaintenanceAsync(string what, CancellationToken token)
     {
         TimeSpan deadline = NextDeadline();

@@ -8,8 +8,10 @@ public sealed partial class KvClient
     private const string RangeMoved = "the group asked does not own the keys any more";
     internal const string KeysLocked = "a transaction has locked the keys";
 
-    /// <summary>How often the wait for a lock doubles. Locks are short, and a call that asks seldom loses to newer
-    /// ones.</summary>
+    /// <summary>
+    /// How many times the wait for a lock may double. Locks are held briefly, and a call that retries rarely would lose
+    /// the keys to newer calls.
+    /// </summary>
     private const int MostLockDoublings = 3;
 
     /// <summary>Sends a call again, to the group that owns its keys now. If they lie in several groups, the call ends
@@ -54,7 +56,9 @@ public sealed partial class KvClient
         }
     }
 
-    /// <summary>The first retry needs no wait: the finish of the lock is usually on its way already.</summary>
+    /// <summary>
+    /// The first retry does not wait, because the step that unlocks the keys is usually already in flight.
+    /// </summary>
     private Task WaitForLockAsync(int waitsSoFar, TimeSpan deadline) =>
         waitsSoFar == 0 ? Task.CompletedTask : BackOffAsync(Math.Min(waitsSoFar - 1, MostLockDoublings), deadline);
 

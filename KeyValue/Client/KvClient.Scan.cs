@@ -92,7 +92,7 @@ public sealed partial class KvClient
         }
 
         /// <summary>
-        /// The next possible key: this one plus a zero byte or, at the maximum length, the next key that is no longer.
+        /// The next possible key: this one plus a zero byte or, at the maximum length, the next key within that length.
         /// Null after the last possible key.
         /// </summary>
         private static byte[]? KeyAfter(byte[] key, int maxKeyBytes)

@@ -68,7 +68,9 @@ public sealed partial class KvClient
         }
     }
 
-    /// <summary>Checks and commits a transaction. One in a single group needs no other state machine than this.</summary>
+    /// <summary>
+    /// Checks and commits a transaction. If its keys lie in one group, no further async state machine is needed.
+    /// </summary>
     internal async Task<TransactionResult> CommitAsync(TimeSpan deadline,
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, CancellationToken token)
     {
@@ -83,7 +85,7 @@ public sealed partial class KvClient
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
         for (int i = 0; i < conditions.Count; i++) ArgumentChecks.Check(conditions[i], routes.Limits);
         for (int i = 0; i < writes.Count; i++) ArgumentChecks.Check(writes[i], routes.Limits);
-        // Encoded before anything is waited for: the caller may change its keys and values then.
+        // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",

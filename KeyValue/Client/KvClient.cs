@@ -164,7 +164,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The batch has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
-        // If the cluster cannot commit it over several groups, fresh routes may show that the keys lie in one by now.
+        // A cluster with older nodes cannot commit a batch over several groups. Checking its level also refreshes the
+        // routes, which may show that one group now owns all the keys.
         bool mayCross = routes.Ranges.OwnersOf(encoded, routes.Limits).Other is null
             || await WaitForLevelAsync(deadline, cancellationToken);
         OperationAnswer answer = await SendToOneGroup(encoded, deadline, cancellationToken);
@@ -198,8 +199,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     public async ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
         (_routes ?? await LoadRoutesAsync(NextDeadline(), cancellationToken)).Limits;
 
-    /// <summary>Stops; calls still waiting end as if their deadline had come, and what was sent may still
-    /// happen.</summary>
+    /// <summary>
+    /// Stops the client. Waiting calls end as if their deadline had passed. Writes already sent may still be applied.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (_disposed) return;
@@ -252,7 +254,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         GroupLane lane = LaneOf(group, kind);
         lane.Enqueue(operation);
-        // The last sweep may have gone by already.
+        // The final sweep in DisposeAsync may already have run.
         if (_disposed) lane.Sweep(TimeSpan.MaxValue);
     }
 
@@ -319,7 +321,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     private void Sweep()
     {
-        // An idle client has lanes to many groups, and nobody waits in them.
+        // An idle client can have many lanes, all empty, so skip them.
         if (Volatile.Read(ref _queued) == 0) return;
         TimeSpan now = Now;
         foreach (GroupLane lane in AllLanes()) lane.Sweep(now);

@@ -21,8 +21,10 @@ public sealed record KvClientOptions
     /// <summary>The most operations in one batch. Default 1,024, the session window.</summary>
     public int MaxBatchOperations { get; init; } = 1024;
 
-    /// <summary>Calls waiting in this client; more throw <see cref="UnavailableException"/> at once. Default
-    /// 100,000.</summary>
+    /// <summary>
+    /// How many calls may wait in this client. Further calls throw <see cref="UnavailableException"/> at once. Default
+    /// 100,000.
+    /// </summary>
     public int MaxQueuedOperations { get; init; } = 100_000;
 
     /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>

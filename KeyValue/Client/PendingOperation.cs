@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>One call on its way: encoded once, sent as often as needed, ended once.</summary>
+/// <summary>A call in progress. It is encoded once, sent as often as needed, and ended once.</summary>
 internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
 {
     private CancellationTokenRegistration _cancellation;
@@ -10,9 +10,9 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
 
     /// <param name="encoded">An <see cref="Operation"/>, or a batch of one read; never changed.</param>
     /// <param name="deadline">On the client's clock.</param>
-    /// <param name="expected">The only answer that is a success; null: the caller looks at the answer.</param>
+    /// <param name="expected">The only status that counts as success; null if the caller checks the answer.</param>
     /// <param name="canMove">
-    /// Whether the operation may go to another group if its keys are there; else the caller hears of it.
+    /// Whether the operation follows its keys to another group. If false, the caller gets the WrongRange answer.
     /// </param>
     public PendingOperation(KvClient client, byte[] encoded, TimeSpan deadline, AnswerStatus? expected, bool canMove)
         : base(TaskCreationOptions.RunContinuationsAsynchronously)
@@ -48,8 +48,8 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     public bool IsSent { get; set; }
 
     /// <summary>
-    /// An earlier attempt ended without an answer: the write may be applied, or will be, under its number. Only the
-    /// group that was asked can tell, or the one that has taken it over.
+    /// Whether an earlier attempt ended without an answer, so that the write may be applied under its sequence number,
+    /// now or later. Only the group that received it, or that group's merge target, knows the outcome.
     /// </summary>
     public bool MayBeApplied { get; set; }
 
@@ -67,7 +67,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
         MayBeApplied = false;
     }
 
-    /// <summary>Ends the call as cancelled when the caller asks for it; what was sent may still happen.</summary>
+    /// <summary>Cancels the call when the token is cancelled. A write already sent may still be applied.</summary>
     public void Observe(CancellationToken token)
     {
         if (token.CanBeCanceled)
@@ -93,7 +93,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
         _cancellation.Unregister();
     }
 
-    /// <summary>Ends a call whose time is up, saying as much as is known.</summary>
+    /// <summary>Fails an overdue call with an exception that says whether it may have been applied.</summary>
     public void Expire(bool isWrite, string why)
     {
         if (isWrite && (IsSent || MayBeApplied)) Fail(new OutcomeUnknownException("No answer before the deadline "

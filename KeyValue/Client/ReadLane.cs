@@ -36,7 +36,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
         {
             switch (answers[i].Status)
             {
-                // The reply was full before this one's turn; the next batch brings it.
+                // The reply had no room for this answer. The read is sent again in the next batch.
                 case AnswerStatus.Busy:
                     LastProblem = "there was no room for the answer beside those of other reads";
                     refused++;
@@ -54,7 +54,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
                     break;
             }
         }
-        // A group that has room for none must not be asked again at once.
+        // If the group refused every read, wait before asking it again.
         return refused == sent.Length ? retry : null;
     }
 }

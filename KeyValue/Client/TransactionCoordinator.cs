@@ -48,7 +48,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
                     throw KvClient.Refused(part.Answer.Status);
             }
             if (client.Now >= deadline) throw NotCommitted("its keys were locked or moved to other groups");
-            // Where attempts are slow, the groups must wait longer, or none would ever commit.
+            // If attempts are slow, the groups must wait longer. Otherwise no attempt would ever commit.
             patience = Math.Clamp(2 * (long)(client.Now - start).TotalMilliseconds, patience,
                 TransactionStep.MaxPatienceMilliseconds);
         }
@@ -98,7 +98,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
 
     /// <summary>
     /// The first attempt prepares all parts at once and waits for no lock. Later ones go from the highest keys down and
-    /// wait. So a transaction waits only for keys below all that it holds, and no circle of waiting can form.
+    /// wait. So a transaction waits only for keys below all that it holds, and transactions cannot deadlock.
     /// </summary>
     private async Task<bool> PrepareAllAsync(TransactionPart[] parts, Identity identity, Call call)
     {
@@ -142,7 +142,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     }
 
     /// <summary>
-    /// Callers are told the first condition that fails, so earlier ones that no group has looked at are checked now.
+    /// Finds the first condition that fails; null if no group reported a conflict. Conditions before the reported one
+    /// are checked now if no group has checked them.
     /// </summary>
     private async Task<TransactionConflict?> FindFirstConflictAsync(
         TransactionContent transaction, TransactionPart[] parts, TimeSpan deadline, CancellationToken token)
@@ -171,6 +172,6 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     private readonly record struct Call(
         TimeSpan Deadline, long PatienceMilliseconds, bool IsFirstAttempt, CancellationToken Token);
 
-    /// <summary>What all steps of one attempt have in common.</summary>
+    /// <summary>The values that all steps of one attempt share.</summary>
     private readonly record struct Identity(TransactionId Id, ReadOnlyMemory<byte> DecidingKey, long Epoch);
 }

@@ -14,7 +14,7 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
     public void Commit(TransactionId id, ReadOnlyMemory<byte> decidingKey, TransactionPart[] parts) =>
         _ = RunAsync(id, parts, isCommitted: true, decidingKey);
 
-    /// <summary>Only for a transaction whose decision was refused or will never be sent.</summary>
+    /// <summary>Unlocks the keys. Call it only if the decision was refused or will never be sent.</summary>
     public void Abort(TransactionId id, TransactionPart[] parts) =>
         _ = RunAsync(id, Array.FindAll(parts, static part => part.MayHoldLocks), isCommitted: false, default);
 
@@ -72,7 +72,7 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
         while (!isDone);
     }
 
-    /// <summary>Commit records hold nobody up, so they are removed many at a time, in one entry of the log.</summary>
+    /// <summary>Commit records block no calls, so their removal waits until many can share one log entry.</summary>
     private Task NextForgettingAsync()
     {
         lock (_lock)

@@ -2,10 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The share of one group in one attempt to commit a transaction, and what the group answered.</summary>
+/// <summary>One group's part of an attempt to commit a transaction, with the group's answer.</summary>
 internal sealed class TransactionPart(GroupDescriptor owner)
 {
-    // Where the part's conditions and writes stand in the whole transaction.
+    // The indexes of this part's conditions and writes in the whole transaction.
     private readonly List<int> _conditionPlaces = [];
     private readonly List<int> _writePlaces = [];
 
@@ -16,12 +16,12 @@ internal sealed class TransactionPart(GroupDescriptor owner)
     /// <summary>Whether a prepare was sent and the group has not refused it.</summary>
     public bool MayHoldLocks { get; set; }
 
-    /// <summary>Its status is 0 while there is none.</summary>
+    /// <summary>The group's answer. Its status is 0 until the group has answered.</summary>
     public OperationAnswer Answer { get; set; }
 
     public bool HasSucceeded => Answer.Status == AnswerStatus.Committed;
 
-    /// <summary>The places, in the whole transaction, of the conditions that the group has not looked at.</summary>
+    /// <summary>The indexes, in the whole transaction, of the conditions that the group has not checked.</summary>
     public IReadOnlyList<int> UncheckedConditions =>
         Answer.Status is AnswerStatus.Committed or AnswerStatus.Conflict ? [] : _conditionPlaces;
 

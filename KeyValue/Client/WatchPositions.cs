@@ -1,7 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>How far a watcher has come in each part of its range. The parts differ because they lie in different
-/// groups, and because the changes of a transaction are told one by one.</summary>
+/// <summary>
+/// How far a watcher has come in each part of its range. The parts differ because they lie in different groups, and
+/// because the changes of a transaction are reported one by one.
+/// </summary>
 internal sealed class WatchPositions
 {
     private const byte Format = 1;
@@ -9,8 +11,8 @@ internal sealed class WatchPositions
     private readonly KeyRange _range;
     private List<WatchPosition> _all;
 
-    /// <param name="from">Null: the watch begins.</param>
-    /// <exception cref="KeyValueArgumentException">It is the token of another range.</exception>
+    /// <param name="from">The token to resume from; null for a new watch.</param>
+    /// <exception cref="KeyValueArgumentException">The token is malformed or belongs to another range.</exception>
     public WatchPositions(KeyRange range, WatchToken? from)
     {
         _range = range;
@@ -56,7 +58,7 @@ internal sealed class WatchPositions
         _all = arranged;
     }
 
-    /// <summary>Continues the watch from here.</summary>
+    /// <summary>Returns a token that resumes the watch from these positions.</summary>
     public WatchToken ToToken()
     {
         var buffer = new ByteBuffer();
@@ -68,7 +70,7 @@ internal sealed class WatchPositions
             if (position.Partly is { } partly)
             {
                 Write(buffer, position.Start, partly.Version);
-                // The smallest key after it.
+                // The rest of the part starts at the smallest key after the reported one.
                 Write(buffer, [.. partly.Key, 0], position.Version!.Value);
             }
             else Write(buffer, position.Start, position.Version!.Value);
@@ -105,5 +107,5 @@ internal sealed class WatchPositions
             part.Start, i + 1 < starts.Count ? starts[i + 1].Start : range.End.ToArray(), part.Version))];
     }
 
-    private static KeyValueArgumentException Malformed() => new("BadArgument", "The token is not one that a watch gave.");
+    private static KeyValueArgumentException Malformed() => new("BadArgument", "The token is not a valid watch token.");
 }

@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Sends the requests of a client's watchers. A few watchers ask each for itself. Many share their requests to a group,
-/// with a short pause between two of them, so that the group's work does not grow with the number of watchers. Any
-/// thread may call this class.
+/// Sends the requests of a client's watchers. While there are few watchers, each sends its own requests. When there are
+/// many, they share their requests to a group and pause briefly between requests, so that the group's work does not
+/// grow with the number of watchers. Any thread may call this class.
 /// </summary>
 internal sealed class WatchSender(KvClient client, TimeProvider time)
 {
@@ -17,7 +17,9 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
     private static readonly TimeSpan PausePerWatcher = TimeSpan.FromMicroseconds(50);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>After this time a watcher gets an answer even without a change, because it may have ended.</summary>
+    /// <summary>
+    /// After this time a watcher is answered even without a change, because its watch may have ended.
+    /// </summary>
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
@@ -44,7 +46,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
         {
             // A shared request can be refused because of another watcher's range or version.
             if (answer.Reply is not null) answer = await SendAsync(group, new WatchedRanges([range]), question.After);
-            // Before a failure, the watcher must learn how far it has come.
+            // If the watcher has advanced, report its progress first instead of the failure.
             if (answer.Reply?.UpTo is not null || question.After == after) return answer;
         }
         return (new WatchReply(question.After, question.Changes), false);
@@ -152,7 +154,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
         if (ahead.Count > 0) _ = ShareAsync(group, [.. ahead]);
     }
 
-    /// <summary>What one watcher asks of one group. It is part of one request at a time.</summary>
+    /// <summary>One watcher's query to one group. It is part of one request at a time.</summary>
     private sealed class Question(KeyRange range, long after, TimeSpan askedAt)
     {
         public KeyRange Range => range;

@@ -14,7 +14,7 @@ internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange rang
     private readonly Channel<Answer> _answers = Channel.CreateUnbounded<Answer>();
     private volatile bool _hasEnded;
 
-    /// <summary>Requests that fail are not repeated any more.</summary>
+    /// <summary>Stops retrying failed requests.</summary>
     public void End() => _hasEnded = true;
 
     public async IAsyncEnumerable<Change> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -45,7 +45,9 @@ internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange rang
         }
     }
 
-    /// <param name="onlyUnknown">True until every part knows where the watch begins. No change may come earlier.</param>
+    /// <param name="onlyUnknown">
+    /// True until the starting version of every part is known. No change may be reported before then.
+    /// </param>
     private void Ask(bool onlyUnknown)
     {
         RangeMap groups = client.Ranges!;
@@ -71,7 +73,9 @@ internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange rang
         }
     }
 
-    /// <param name="groups">The map by which the position was cut. With another map it must be cut again.</param>
+    /// <param name="groups">
+    /// The map that was used to divide the range into positions. If the map changes, the range must be divided again.
+    /// </param>
     private async Task AskAsync(WatchPosition position, RangeMap groups)
     {
         try

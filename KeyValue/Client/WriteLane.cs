@@ -109,7 +109,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
 
     private async Task<Retry?> OpenSessionAsync(IReadOnlyList<PendingOperation> batch)
     {
-        // Nothing of the batch leaves with this attempt: what expires meanwhile was not sent.
+        // This attempt sends none of the batch, so a call that expires meanwhile counts as not sent.
         foreach (PendingOperation operation in batch) operation.IsSent = false;
         _writer.Reset();
         _writer.AddUnsessioned(Operation.OpenSession(Client.Limits.SessionTimeoutMilliseconds));
@@ -136,7 +136,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         return RetryAfter(reply);
     }
 
-    /// <summary>Ends a write that a full disk refuses. False if the write is to be sent again.</summary>
+    /// <summary>Fails a write that was refused for lack of disk space. Returns false if it should be retried.</summary>
     private bool FailIfDiskIsFull(PendingOperation operation, string? reason)
     {
         if (reason?.StartsWith(SpaceRefusal.FinalPrefix, StringComparison.Ordinal) != true || operation.MayBeApplied
