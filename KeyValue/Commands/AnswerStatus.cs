@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What became of a command or a read. Stored and sent as one byte; 0 is not a status.</summary>
+/// <summary>The outcome of a command or a read. Stored and sent as one byte; 0 is not a status.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum AnswerStatus : byte
 {
@@ -30,8 +30,8 @@ public enum AnswerStatus : byte
     /// <summary>
     /// The group cannot serve these keys now; nothing was applied. Carries the group's descriptor. If its range holds
     /// all the keys, a transaction has locked one, or its row is about to expire. Locks have no status of their own
-    /// because clients of version 0.1.0 already answer this one rightly: they wait and send the call again. The session
-    /// records it for a write, so this group never applies anything under that sequence number.
+    /// because clients of version 0.1.0 already handle this one correctly: they wait and send the call again. The
+    /// session records it for a write, so this group never applies anything under that sequence number.
     /// </summary>
     WrongRange = 8,
 
@@ -55,8 +55,9 @@ public enum AnswerStatus : byte
     /// <summary>The operation is larger than the limit; nothing changed.</summary>
     BatchTooLarge = 14,
 
-    /// <summary>The bytes make no sense; nothing changed. The only answer of a batch that is broken as a
-    /// whole.</summary>
+    /// <summary>
+    /// The bytes are invalid; nothing changed. A batch that is broken as a whole gets this as its only answer.
+    /// </summary>
     Malformed = 15,
 
     /// <summary>

@@ -34,7 +34,7 @@ internal ref struct BatchItems
         return true;
     }
 
-    /// <summary>Takes note of whether the item could be read, and returns it.</summary>
+    /// <summary>Records whether the item could be read, and returns that flag.</summary>
     public bool Read(bool succeeded)
     {
         IsMalformed = !succeeded;

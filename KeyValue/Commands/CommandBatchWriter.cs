@@ -3,9 +3,10 @@ using System.ComponentModel;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Writes the payload of a Raft entry: commands, each an operation with its session header. Reusable; the bytes are a
-/// version byte, the number of commands, and per command session (0: none), then sequence and first unacknowledged if
-/// it has a session, then the operation's length and bytes.
+/// Writes the payload of a Raft entry: commands, each an operation with its session header. Reusable. The payload
+/// starts with a version byte and the number of commands. Each command starts with its session, or 0 if it has none. A
+/// command with a session then has its sequence number and the first unacknowledged one. The operation's length and
+/// bytes come last.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandBatchWriter

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A key's version in an answer, with one more number that depends on the status.</summary>
-/// <param name="Version">0: the key is missing.</param>
+/// <param name="Version">0 if the key is missing.</param>
 /// <param name="Detail">
 /// For <see cref="AnswerStatus.Conflict"/>, the index of the condition. For <see cref="AnswerStatus.Row"/>, the
 /// milliseconds left plus one, or 0 if the row never expires.

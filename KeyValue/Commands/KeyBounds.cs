@@ -1,11 +1,13 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The lowest and the highest key of a transaction's part. They find the part again after splits and
-/// merges.</summary>
+/// <summary>
+/// The lowest and the highest key of a transaction's part. They are used to find the part again after splits and
+/// merges.
+/// </summary>
 internal readonly record struct KeyBounds(ReadOnlyMemory<byte> First, ReadOnlyMemory<byte> Last)
 {
     /// <summary>Reads a list that <see cref="Write"/> wrote; false if it is malformed.</summary>
-    /// <param name="found">Gets copies of the bounds; null: they are only checked.</param>
+    /// <param name="found">Receives copies of the bounds. If null, the bounds are only checked.</param>
     public static bool TryReadAll(ReadOnlySpan<byte> bytes, StoreLimits limits, List<KeyBounds>? found)
     {
         var reader = new ByteReader(bytes);

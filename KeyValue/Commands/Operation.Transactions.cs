@@ -30,7 +30,8 @@ public static partial class Operation
     internal static int EstimateBytes(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes)
     {
-        // Beside key and value a part has at most two bytes and three numbers, of which only one is often long.
+        // Besides its key and value, a condition or write has at most two bytes and three varints. Usually at most one
+        // varint is long.
         const int PartBytes = 20;
         long length = PartBytes * (1L + conditions.Count + writes.Count);
         for (int i = 0; i < conditions.Count; i++) length += conditions[i].Key.Length + conditions[i].Value.Length;
@@ -78,7 +79,7 @@ public static partial class Operation
         buffer.Byte((byte)write.Family);
         buffer.Block(write.Key.Span);
         if (write.Value is { } value) buffer.Block(value.Span);
-        // A part of a millisecond counts as a whole one: no row disappears early.
+        // Round up to whole milliseconds, so that no row expires early.
         if (timeToLive is { } time) buffer.Varint((ulong)Math.Ceiling(time.TotalMilliseconds));
     }
 }

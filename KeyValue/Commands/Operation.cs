@@ -13,14 +13,14 @@ public enum OperationKind : byte
     CompareAndSet = 4,
     Batch = 5,
 
-    /// <summary>Outside of sessions: opens one.</summary>
+    /// <summary>Opens a session. The operation itself has no session.</summary>
     OpenSession = 6,
 
-    /// <summary>Outside of sessions: moves the group's time on.</summary>
+    /// <summary>Advances the group's time. It has no session.</summary>
     AdvanceTime = 7,
 
     /// <summary>
-    /// Outside of sessions, and alone in its batch: gives the upper part of the range to a new group.
+    /// Gives the upper part of the range to a new group. It has no session and is alone in its batch.
     /// </summary>
     Split = 8,
 
@@ -47,7 +47,7 @@ public enum OperationKind : byte
     /// </summary>
     Transaction = 14,
 
-    /// <summary>Outside of sessions: removes rows whose deadline has come.</summary>
+    /// <summary>Removes expired rows. It has no session.</summary>
     Expire = 15,
 
     /// <summary>Checks the conditions of one part of a transaction over several groups, and locks its keys.</summary>
@@ -69,8 +69,10 @@ public enum OperationKind : byte
     /// if it never will.</summary>
     Resolve = 20,
 
-    /// <summary>Without a session, and alone in its batch: changes nothing, but tells all replicas to pin or compare
-    /// their state at this entry.</summary>
+    /// <summary>
+    /// Tells all replicas to pin or compare their state at this entry. It changes nothing, has no session and is alone
+    /// in its batch.
+    /// </summary>
     Note = 21,
 
     /// <summary>Writes rows of a backup with their versions.</summary>
@@ -110,8 +112,8 @@ public static partial class Operation
     }
 
     /// <summary>Replaces a value if it is what is expected.</summary>
-    /// <param name="expected">Null: the key must be missing.</param>
-    /// <param name="replacement">Null: the key is removed.</param>
+    /// <param name="expected">Null if the key must be missing.</param>
+    /// <param name="replacement">Null to remove the key.</param>
     public static byte[] CompareAndSet(
         ColumnFamily family, ReadOnlySpan<byte> key, byte[]? expected, byte[]? replacement)
     {
@@ -153,7 +155,9 @@ public static partial class Operation
         Number(OperationKind.AdvanceTime, groupTimeMilliseconds);
 
     /// <summary>Gives the keys from <paramref name="key"/> on to a new group with replicas on the same nodes.</summary>
-    /// <param name="expected">The group as it must still be when this is applied; else nothing changes.</param>
+    /// <param name="expected">
+    /// The versions that the group must have when this is applied; otherwise nothing changes.
+    /// </param>
     /// <param name="key">Within the group's range and above its start.</param>
     /// <param name="child">A group id never used before.</param>
     /// <param name="replicas">The new group's replica ids, in the order of this group's replicas.</param>

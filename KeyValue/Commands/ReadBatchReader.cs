@@ -29,18 +29,18 @@ public ref struct ReadBatchReader
     /// <summary>The key of a get.</summary>
     public ReadOnlySpan<byte> Key { get; private set; }
 
-    /// <summary>The inclusive start of a scan; empty: unbounded.</summary>
+    /// <summary>The inclusive start of a scan; empty if it is unbounded.</summary>
     public ReadOnlySpan<byte> Start { get; private set; }
 
-    /// <summary>The exclusive end of a scan; empty: unbounded.</summary>
+    /// <summary>The exclusive end of a scan; empty if it is unbounded.</summary>
     public ReadOnlySpan<byte> End { get; private set; }
 
-    /// <summary>A scan's maximum number of rows; 0: no limit.</summary>
+    /// <summary>A scan's maximum number of rows; 0 for no limit.</summary>
     public int Limit { get; private set; }
 
     public bool IsReverse { get; private set; }
 
-    /// <summary>A scan's maximum bytes per page; 0: the store's page size.</summary>
+    /// <summary>A scan's maximum bytes per page; 0 for the store's page size.</summary>
     public int MaxBytes { get; private set; }
 
     /// <summary>Goes to the next read; false at the end and where the bytes are malformed.</summary>

@@ -50,9 +50,9 @@ public sealed class ReadBatchWriter
     /// Answered by <see cref="AnswerStatus.Page"/>. The range must lie wholly within the group's. To read on, start
     /// after the page's last key (that key and a zero byte) or, in reverse, end at it.
     /// </summary>
-    /// <param name="start">Inclusive; empty: unbounded, which only a group without a lower bound can answer.</param>
-    /// <param name="end">Exclusive; empty: unbounded, which only a group without an upper bound can answer.</param>
-    /// <param name="limit">The most rows; 0: as many as fit into a page.</param>
+    /// <param name="start">Inclusive. It may be empty (unbounded) only if the group has no lower bound.</param>
+    /// <param name="end">Exclusive. It may be empty (unbounded) only if the group has no upper bound.</param>
+    /// <param name="limit">The maximum number of rows; 0 for as many as fit into a page.</param>
     /// <param name="reverse">From the end downwards.</param>
     /// <param name="maxBytes">
     /// The maximum size of the rows, except that one row always fits. Capped at
@@ -85,7 +85,7 @@ public sealed class ReadBatchWriter
         return _buffer.ToArray();
     }
 
-    /// <summary>A batch of one get, made without garbage.</summary>
+    /// <summary>Encodes a batch of one get, reusing this thread's writer.</summary>
     internal static byte[] OneGet(ColumnFamily family, ReadOnlySpan<byte> key)
     {
         ReadBatchWriter writer = t_single ??= new ReadBatchWriter();

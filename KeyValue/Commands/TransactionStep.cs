@@ -9,7 +9,7 @@ internal ref struct TransactionStep
     /// <summary>The longest time for which a client may ask groups to wait for its decision.</summary>
     public const int MaxPatienceMilliseconds = 60_000;
 
-    /// <summary>A step is at most this and one key larger than the transaction that it belongs to.</summary>
+    /// <summary>A step exceeds the size of its transaction by at most this many bytes plus one key.</summary>
     public const int OverheadBytes = 64;
 
     public TransactionId Id;
@@ -100,7 +100,7 @@ internal ref struct TransactionStep
             IsCommitted = committed == 1;
             return committed <= 1 && Key.SequenceCompareTo(End) < 0;
         }
-        // There must be an epoch after it.
+        // The epoch must leave room to be incremented.
         if (!reader.TryPositive(out Epoch) || Epoch == long.MaxValue) return false;
         if (kind == OperationKind.Decide) return reader.TryBlock(out Parts);
         return kind == OperationKind.Resolve

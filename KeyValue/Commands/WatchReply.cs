@@ -1,17 +1,19 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A row that changed, as a watcher is told.</summary>
-/// <param name="Value">Null: the row is gone.</param>
+/// <summary>A change of a row, as reported to a watcher.</summary>
+/// <param name="Value">Null if the row was removed.</param>
 /// <param name="Version">The version of the command that made the change. Watchers go on from it.</param>
 /// <param name="RowVersion">The version that the row got. It is lower if the write was prepared earlier.</param>
 internal readonly record struct WatchedChange(
     ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, long Version, long RowVersion);
 
 /// <summary>The answer to a <see cref="WatchRequest"/>.</summary>
-/// <param name="UpTo">All changes of the range up to this version are among <paramref name="Changes"/>, or were asked for no
-/// more. Null: the group does not know all of them any more.</param>
-/// <param name="Changes">Oldest first; those of one version in the order of keys, each key once.</param>
-/// <param name="Group">If not null, the range is not the group's, and this is what the group has.</param>
+/// <param name="UpTo">
+/// Every requested change up to this version is in <paramref name="Changes"/>. Null if the group no longer has all of
+/// them.
+/// </param>
+/// <param name="Changes">Oldest first. Changes of the same version are in key order, each key once.</param>
+/// <param name="Group">The group's descriptor if it does not own the range; otherwise null.</param>
 internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Changes, GroupDescriptor? Group = null)
 {
     private const byte Known = 1;
@@ -40,7 +42,7 @@ internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Chang
         return buffer.ToArray();
     }
 
-    /// <exception cref="InvalidDataException">The bytes are no reply.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a valid reply.</exception>
     public static WatchReply Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);

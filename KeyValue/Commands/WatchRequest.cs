@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Asks a group for the changes of some ranges of its keys. The group waits a while for a change.</summary>
-/// <param name="After">The version up to which all changes are known; null: from now on.</param>
+/// <param name="After">The version up to which the watcher has all changes; null to start from now.</param>
 internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
 {
     public byte[] Encode()
