@@ -37,8 +37,9 @@ internal sealed partial class ClusterController
         }
     }
 
-    /// <summary>Takes the steps that a merge is ready for. What they write is durable before any of the orders is
-    /// sent.</summary>
+    /// <summary>
+    /// Takes the steps that a merge is ready for. Their row changes are durable before any of the orders is sent.
+    /// </summary>
     private void Advance(MetaRegistry registry, MergeEntry merge, TimeSpan now,
         SortedDictionary<NodeName, List<Order>> orders, HashSet<string> round)
     {

@@ -1,12 +1,14 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Taking over what a recovery has changed.</content>
+/// <content>Applies a recovery's changes to the meta group's rows.</content>
 internal sealed partial class ClusterController
 {
     private IReadOnlyList<WriteOperation>? _repairs;
 
-    /// <summary>Writes rows in the next run and starts over from them. The caller repeats this until they are
-    /// written.</summary>
+    /// <summary>
+    /// Makes the next run write these rows, after which the controller reloads its state. The caller repeats the call
+    /// until the rows are written.
+    /// </summary>
     public void Repair(IReadOnlyList<WriteOperation> rows)
     {
         lock (_lock)

@@ -62,7 +62,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         node.Start(RunAsync);
     }
 
-    /// <summary>Takes a report and answers it, or tells whom to ask.</summary>
+    /// <summary>Answers a node's report, or redirects the node to the controller.</summary>
     public void Receive(NodeName from, NodeReport report)
     {
         Orders? answer = null;

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Goes before a <see cref="Redirect"/> and names the stores of the meta group's nodes. A node that was away when they
-/// joined could otherwise never reach the controller, which alone tells it of new nodes.
+/// Goes before a <see cref="Redirect"/> and names the stores of the meta group's nodes. A node that was down when they
+/// joined needs this to reach the controller, which is its only other source of new nodes.
 /// </summary>
 internal sealed record Introduction(IReadOnlyList<FormationNode> Nodes) : ControlMessage;
 

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Tells all nodes whether the sender's disk has room. It is repeated while there is none.</summary>
+/// <summary>Tells all nodes whether the sender's disk has room. It is repeated while space is short.</summary>
 internal sealed record SpaceNotice(SpaceState State) : ControlMessage;
 
 /// <summary>Passes between the node that conducts a recovery and the other nodes.</summary>

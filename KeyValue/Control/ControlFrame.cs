@@ -50,7 +50,7 @@ internal static partial class ControlFrame
     public static bool IsControlFrame(ReadOnlySpan<byte> frame) =>
         frame.Length >= CheckedFrom && BinaryPrimitives.ReadUInt32LittleEndian(frame) == Magic;
 
-    /// <exception cref="InvalidOperationException">It would have more than <see cref="MaxBytes"/>.</exception>
+    /// <exception cref="InvalidOperationException">The frame would exceed <see cref="MaxBytes"/>.</exception>
     public static byte[] Encode(in FrameHeader header, ControlMessage message)
     {
         var buffer = new ByteBuffer();

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal abstract record ControlMessage;
 
-/// <summary>What a node knows of itself and of the groups it leads.</summary>
+/// <summary>A node's report on itself and on the groups that it leads.</summary>
 /// <param name="Boot">Changes with every start of the node.</param>
 /// <param name="Number">Counts the reports since the node started.</param>
 /// <param name="Map">The revision of the cluster map that the node has.</param>
@@ -58,8 +58,8 @@ internal sealed record Orders(Term Controller, ulong Boot, ulong Number, ulong S
     public uint NextGroup { get; init; }
 
     /// <summary>
-    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null: the node does not
-    /// know of levels, or the controller does not.
+    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null if the node or the
+    /// controller does not support levels.
     /// </summary>
     public int? Level { get; init; }
 }
@@ -92,7 +92,7 @@ internal sealed record RemoveReplicaOrder(GroupId Group, ulong ConfigVersion, Re
 
 internal sealed record TransferOrder(GroupId Group, NodeName To) : Order(Group);
 
-/// <param name="Key">Null: at the middle of its bytes.</param>
+/// <param name="Key">The split key, or null to split the group into halves of equal size.</param>
 internal sealed record SplitOrder(GroupId Group, ulong RangeVersion, byte[]? Key, GroupId Child) : Order(Group);
 
 /// <summary>Tells a node to delete a replica that its group has removed.</summary>

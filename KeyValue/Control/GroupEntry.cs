@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A group, and what its leader last said.</summary>
+/// <summary>A group and its leader's last report.</summary>
 internal sealed class GroupEntry(GroupDescriptor descriptor)
 {
     public GroupDescriptor Descriptor { get; set; } = descriptor;
@@ -14,10 +14,13 @@ internal sealed class GroupEntry(GroupDescriptor descriptor)
 
     public TimeSpan ReportedAt { get; set; }
 
-    /// <summary>The learner that is to be finished first, and when it was first seen; none if there is none.</summary>
+    /// <summary>
+    /// The learner that the controller deals with first, and when it was first seen. The id is None if the group has no
+    /// learner.
+    /// </summary>
     public (ReplicaId Id, TimeSpan Since) Learner { get; set; }
 
-    /// <summary>The node on which its last learner was given up; null if none was.</summary>
+    /// <summary>The node of the last learner that the controller gave up on; null if there was none.</summary>
     public NodeName? GaveUpOn { get; set; }
 
     public PlannedMove? Move { get; set; }

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What the controller and the agent need of the node they live on.</summary>
+/// <summary>The services that a node provides to its controller and its agent.</summary>
 internal interface IControlNode
 {
     NodeName Name { get; }
@@ -70,7 +70,7 @@ internal interface IControlNode
     /// <summary>The highest <see cref="FeatureLevel"/> that this node knows.</summary>
     int KnownLevel { get; }
 
-    /// <summary>Takes note of the cluster's level; -1: nobody knows yet.</summary>
+    /// <summary>Records the cluster's level, which is -1 if it is not known yet.</summary>
     void LearnLevel(int level);
 
     /// <summary>Applies changes to the cluster map.</summary>

@@ -9,9 +9,11 @@ internal static class KeySpace
     /// A short key near the middle of a range, treating keys as fractions; null if the first eight bytes leave no room
     /// for one.
     /// </summary>
-    /// <param name="start">Inclusive; empty: where printable text begins.</param>
-    /// <param name="end">Exclusive; empty: where printable text ends, or the end of all keys if the range begins
-    /// there.</param>
+    /// <param name="start">Inclusive. An empty start stands for the beginning of printable text.</param>
+    /// <param name="end">
+    /// Exclusive. An empty end stands for the end of printable text or, if the range starts at or beyond that, for the
+    /// end of all keys.
+    /// </param>
     public static byte[]? Middle(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         const byte BeforeText = 0x20;

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Problem">Why the merge is impossible, or null.</param>
 internal readonly record struct MergeCut(MergeContent? Content, string? Problem);
 
-/// <summary>What a <see cref="MergeCourier"/> needs of the node it works for.</summary>
+/// <summary>The services that a node provides to its <see cref="MergeCourier"/>.</summary>
 internal interface IMergeNode
 {
     TimeSpan Now { get; }

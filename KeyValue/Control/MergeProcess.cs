@@ -2,10 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What is known of a merge's groups.</summary>
+/// <summary>The controller's knowledge of the two groups in a merge.</summary>
 /// <param name="Source">Null if the source has not reported.</param>
 /// <param name="Target">Null if the target has not reported.</param>
-/// <param name="OrderedFor">How long the present controller has been ordering it.</param>
+/// <param name="OrderedFor">How long ago the current controller first ordered the merge.</param>
 /// <param name="Trouble">Why the merge cannot succeed; null if no problem is known.</param>
 internal readonly record struct MergeView(MergeMarks? Source, MergeMarks? Target, NodeName? SourceLeader,
     NodeName? TargetLeader, TimeSpan OrderedFor, string? Trouble);

@@ -7,13 +7,13 @@ internal sealed class MergeEntry(PlannedMerge row)
 {
     public PlannedMerge Row { get; set; } = row;
 
-    /// <summary>When the present controller ordered it first; null: not yet.</summary>
+    /// <summary>When the current controller first ordered the merge; null if it has not yet.</summary>
     public TimeSpan? OrderedAt { get; set; }
 
-    /// <summary>Why it cannot succeed, as one of its groups says.</summary>
+    /// <summary>Why the merge cannot succeed, as reported by one of its groups.</summary>
     public string? Trouble { get; set; }
 
-    /// <summary>What it waits for; null while it goes on.</summary>
+    /// <summary>Why the merge is waiting; null if it is not.</summary>
     public string? WaitsFor { get; set; }
 
     public string Describe()

@@ -90,7 +90,7 @@ internal sealed partial class MetaRegistry
         _unwritten.Add(move is null ? MetaRows.DeleteMove(group) : MetaRows.Put(group, move));
     }
 
-    /// <summary>A group's learner is given up; the next one is tried elsewhere, if there is another place.</summary>
+    /// <summary>Gives up on a group's learner. The next learner goes to another node if possible.</summary>
     public void GiveUp(GroupId group, NodeName node)
     {
         _groups[group].GaveUpOn = node;

@@ -128,7 +128,7 @@ internal sealed class NodeAgent
         if (orders.ToDo.Count > 0) _node.Start(() => ObeyAsync(orders.ToDo));
     }
 
-    /// <summary>The node asked is not the controller.</summary>
+    /// <summary>Handles the answer of a node that is not the controller.</summary>
     public void Receive(NodeName from, Redirect redirect)
     {
         lock (_lock)
@@ -145,7 +145,7 @@ internal sealed class NodeAgent
         }
     }
 
-    /// <summary>The cluster goes on without this node.</summary>
+    /// <summary>Handles the notice that this node was removed from the cluster.</summary>
     public void Receive(NodeName from, Dismissal dismissal)
     {
         _node.NoteDismissed(from);

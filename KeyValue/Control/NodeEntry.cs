@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A node, and what it last said.</summary>
+/// <summary>A node and its last report.</summary>
 internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 {
     public NodeRow Row { get; set; } = row;

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Decides about known nodes that return with a different disk, either replaced or after losing theirs. This node may
 /// not have heard of a recent replacement yet, so it asks the controller before refusing. Thread-safe.
 /// </summary>
-/// <param name="find">What this node has heard of a node.</param>
+/// <param name="find">Finds a node's row in this node's copy of the cluster map.</param>
 internal sealed class ReturningNodes(NodeAgent agent, Func<NodeName, NodeRow?> find)
 {
     /// <summary>
@@ -20,8 +20,8 @@ internal sealed class ReturningNodes(NodeAgent agent, Func<NodeName, NodeRow?> f
     private readonly Dictionary<NodeName, (StoreId Store, ulong Report, TimeSpan Since)> _asked = [];
 
     /// <summary>
-    /// Whether a node was replaced and may come with another disk. Null: the controller is being asked, and the node
-    /// says hello again meanwhile.
+    /// Whether a node was replaced and may come with another disk. Null while the controller is being asked; the node
+    /// repeats its hello meanwhile.
     /// </summary>
     public bool? WasReplaced(FormationNode node, TimeSpan now)
     {
