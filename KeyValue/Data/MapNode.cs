@@ -56,7 +56,7 @@ internal abstract class MapNode(long stamp)
 
     private KeyArray _keys;
 
-    /// <summary>Invariant: how many bytes of key i follow the shared ones, or 255 if that is more.</summary>
+    /// <summary>Invariant: item i is the length of key i after the shared bytes, capped at 255.</summary>
     private RestArray _rests;
 
     /// <summary>Invariant: the shared bytes, as far as they fit.</summary>
@@ -215,7 +215,7 @@ internal abstract class MapNode(long stamp)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong NextPrefixOf(ReadOnlySpan<byte> key) => PrefixOf(key, Math.Min(_shared + PrefixBytes, key.Length));
 
-    /// <summary>Skips the keys that have the given key's prefix and a lower next one.</summary>
+    /// <summary>Skips the keys that have the same prefix as the given key but a lower next prefix.</summary>
     private int SkipLowerNextPrefixes(ReadOnlySpan<byte> key, ulong prefix, int low)
     {
         if (_nextPrefixes is not { } nextPrefixes) return low;
@@ -450,7 +450,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         return part;
     }
 
-    /// <summary>Adds all of the next leaf.</summary>
+    /// <summary>Appends all entries of the next leaf.</summary>
     public void Merge(MapLeaf next)
     {
         next.Values[..next.Count].CopyTo(Values[Count..]);
@@ -605,11 +605,11 @@ internal sealed class MapBranch(long stamp) : MapNode(stamp)
     }
 
     /// <summary>
-    /// Some of the children and one more before or after them, in a branch that no map may change; null if there are
-    /// none.
+    /// Builds a branch from a range of the children, with an optional extra child before or after them. No map may
+    /// change the new branch. Null if it would have no children.
     /// </summary>
-    /// <param name="first">Holds what is left of the child before them.</param>
-    /// <param name="last">Holds what is left of the child after them.</param>
+    /// <param name="first">The remainder of the child before the range.</param>
+    /// <param name="last">The remainder of the child after the range.</param>
     public MapBranch? Part(int start, int end, MapNode? first = null, MapNode? last = null)
     {
         var part = new MapBranch(Stamp);
@@ -634,7 +634,7 @@ internal sealed class MapBranch(long stamp) : MapNode(stamp)
         return branch;
     }
 
-    /// <summary>Adds all of the next branch; <paramref name="separator"/> stood between the two.</summary>
+    /// <summary>Appends all children of the next branch; <paramref name="separator"/> stood between the two.</summary>
     public void Merge(byte[] separator, MapBranch next)
     {
         next.Children[..(next.Count + 1)].CopyTo(Children[(Count + 1)..]);

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The branches from the root of a map down to a leaf.</summary>
 internal struct MapPath
 {
-    // More than a map of 2^31 keys can have.
+    // A map of 2^31 keys has fewer levels than this.
     private const int Capacity = 16;
 
     private BranchArray _branches;

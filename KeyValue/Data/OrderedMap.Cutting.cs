@@ -12,7 +12,8 @@ public sealed partial class OrderedMap
 
     /// <summary>
     /// Moves all keys from <paramref name="key"/> on into a new map, which is returned. The two share all nodes but
-    /// those on the way to the key, until one of them writes to them. Looks at one node in sixty.
+    /// those on the way to the key, until one of them writes to them. Only branches are visited, which is about one
+    /// node in sixty.
     /// </summary>
     public OrderedMap CutFrom(ReadOnlySpan<byte> key)
     {
@@ -48,7 +49,7 @@ public sealed partial class OrderedMap
         return root ?? new MapLeaf(_stamp);
     }
 
-    /// <summary>All leaves are equally far from the root, so that only branches need to be looked at.</summary>
+    /// <summary>Counts a tree's nodes. All leaves have the same depth, so only branches need to be visited.</summary>
     private static long CountNodes(MapNode node)
     {
         if (node is not MapBranch branch) return 1;

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Where the bytes of a map lie.</content>
+/// <content>Measures sizes and positions, to find the middle of a map.</content>
 public sealed partial class OrderedMap
 {
     /// <summary>Bytes of the keys and values below a key.</summary>

@@ -270,8 +270,7 @@ public sealed partial class OrderedMap
 
     private void RemoveEmpty(MapBranch branch, int place)
     {
-        // An only child makes its parent empty too, which the parent's parent or the collapse of the root takes care
-        // of.
+        // Keep an only child. Its parent is now empty too, and is removed one level up or when the root collapses.
         if (branch.Count == 0) return;
         for (MapNode node = branch.Children[place]; ; node = ((MapBranch)node).Children[0])
         {

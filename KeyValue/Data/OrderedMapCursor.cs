@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A place in an <see cref="OrderedMap"/> or a snapshot of one. Starts at no entry: seek first. A move that answers
-/// false leaves it at no entry. Not for use from two threads at once.
+/// A place in an <see cref="OrderedMap"/> or a snapshot of one. A new cursor points to no entry, so seek first. After a
+/// move returns false, it again points to no entry. Not for use from two threads at once.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OrderedMapCursor

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OrderedMapSnapshot
 {
-    /// <param name="stamp">None of the nodes carries a higher one.</param>
+    /// <param name="stamp">No node of the snapshot has a higher stamp.</param>
     internal OrderedMapSnapshot(MapNode root, long stamp, long nodes)
     {
         Root = root;
