@@ -12,14 +12,17 @@ namespace Orleans.Raft.KeyValue;
 /// from any other. It is refused if the record names another disk for it.
 /// </summary>
 /// <remarks>
-/// A node with a different plan counts as missing. The majority is right: a node gives up if most of the nodes that the
-/// other plan names have that plan, or half of them if one of these would decide. Otherwise it waits for the node with
-/// the different plan. A node that joins an existing cluster has no plan of its own. It takes the record that it is
-/// sent, which happens once the cluster counts it as a member. With <paramref name="joinsIfFormed"/>, plans matter only
-/// until the cluster has formed; after that, a node joins whatever its plan says.
+/// A node with a different plan counts as missing. The majority wins: a node gives up if another plan is held by most
+/// of the nodes that this other plan names. Half of them are enough if they include that plan's first node and the
+/// node's own plan can no longer get a majority. Otherwise it waits for the node with the different plan. A node that
+/// joins an existing cluster has no plan of its own. It takes the record that it is sent, which happens once the
+/// cluster counts it as a member. With <paramref name="joinsIfFormed"/>, plans matter only until the cluster has
+/// formed; after that, a node joins whatever its plan says.
 /// </remarks>
-/// <param name="wasReplaced">Says whether a member that comes with another disk was replaced by an administrator, so
-/// that it may have that disk. Null: the controller is being asked; the node will say hello again.</param>
+/// <param name="wasReplaced">
+/// Says whether a member that comes with another disk was replaced by an administrator, so that it may have that disk.
+/// Returns null while the controller is being asked; the node will say hello again.
+/// </param>
 internal sealed class ClusterFormation(
     NodeName self, FormationPlan plan, bool joins, bool joinsIfFormed, INodeStorage storage, INetwork network,
     Func<Guid> newGuid, Func<FormationNode, bool?> wasReplaced, FolderGuard folders, ILogger logger)
@@ -143,7 +146,8 @@ internal sealed class ClusterFormation(
         if (!theirs.Nodes.Contains(hello.From))
             throw new FormationException($"{hello.From} says hello with a plan for {string.Join(", ", theirs.Nodes)} "
                 + "only.");
-        // This node says hello only to the nodes of its own plan. The sender is none of them, but its plan names this node.
+        // Regular hellos go only to the nodes in this node's plan. The sender is not among them but its plan names this
+        // node, so answer it here.
         if (!plan.Nodes.Contains(hello.From) && theirs.Nodes.Contains(self)) SayHello([hello.From]);
         if (theirs.DifferenceTo(plan) is { } difference)
         {
@@ -206,8 +210,10 @@ internal sealed class ClusterFormation(
                 + $"'node replace {hello.From}' to the cluster and start it again when that is done.");
     }
 
-    /// <summary>Whether a node that is no member wants to join. It does if its plan does not name it, if it formed the
-    /// cluster with the others and was removed since, or if plans do not matter any more.</summary>
+    /// <summary>
+    /// Whether a non-member wants to join. That is so if its own plan does not name it, if it is a founding node that
+    /// was later removed, or if plans no longer matter.
+    /// </summary>
     private bool IsJoining(FormationRecord record, FormationHello hello) =>
         joinsIfFormed || record.Nodes.Any(node => node.Name == hello.From)
         || !FormationPlan.Decode(hello.Plan).Nodes.Contains(hello.From);
@@ -330,7 +336,7 @@ internal sealed class ClusterFormation(
 }
 
 /// <summary>A node that this one waits for.</summary>
-/// <param name="Difference">How its configuration differs from this node's. Null: it has not answered yet.</param>
+/// <param name="Difference">How its configuration differs from this node's. Null if it has not answered yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WaitedForNode(NodeName Node, string? Difference)
 {

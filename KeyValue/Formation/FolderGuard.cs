@@ -186,7 +186,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     {
         lock (_lock)
         {
-            // An answer to an earlier life is late.
+            // Ignore a late answer about an earlier life.
             if (!_isTelling || _refusal is not null || answer.Life != _lives[^1].Id) return;
             // A machine that was restored with its memory is in the same life, but has written less than it announced.
             if (!answer.IsOlder && answer.Written <= storage.Written)
@@ -243,8 +243,10 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         Send(told.From, frame);
     }
 
-    /// <summary>Whether it is time to record how far the other folders have come. Only a node that writes anyway does so:
-    /// otherwise idle nodes would record each other's records for ever.</summary>
+    /// <summary>
+    /// Whether it is time to record the progress of the other folders. Only a node that has written something else does
+    /// so. Otherwise each record would count as progress, and idle nodes would keep writing for ever.
+    /// </summary>
     private bool BeginRecordingProgress(TimeSpan time)
     {
         lock (_lock)
@@ -314,7 +316,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         _accepted.TrySetException(new FormationException(refusal));
     }
 
-    /// <summary>Reads what earlier lives of the folder left. Under the lock.</summary>
+    /// <summary>Loads the state that the folder's earlier lives stored. The caller holds the lock.</summary>
     private void Remember()
     {
         if (storage.Formation is not { } bytes) return;
@@ -331,11 +333,11 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         _peers.Update(record);
     }
 
-    /// <summary>What this node tells others of its folder. Under the lock.</summary>
+    /// <summary>Encodes the announcement of this node's folder. The caller holds the lock.</summary>
     private byte[] EncodeTold() =>
         new FolderTold(self, storage.StoreId, new FolderHistory([.. _lives], storage.Written!.Value)).Encode();
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Encodes the formation record with the known lives. The caller holds the lock.</summary>
     private byte[] Encode()
     {
         var others = _heard.Of(_peers).ToDictionary(other => other.Peer.Node.Store, other => other.Life);

@@ -4,7 +4,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>One life of a node's folder: from one opening to the next.</summary>
-/// <param name="Id">Random: a copy of the folder that is opened begins a life of its own.</param>
+/// <param name="Id">A random id, so that an opened copy of the folder begins a different life.</param>
 /// <param name="Written">The folder's <see cref="INodeStorage.Written"/>. In its own history, it is the value when the
 /// life began. On other nodes, it is the latest value that was announced.</param>
 internal readonly record struct FolderLife(ulong Id, ulong Written);

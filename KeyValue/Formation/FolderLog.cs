@@ -12,6 +12,6 @@ internal static partial class FolderLog
     public static partial void Refused(ILogger logger, NodeName node, string reason);
 
     [LoggerMessage(172, LogLevel.Error,
-        "{Node}: what is known of the nodes' data directories could not be recorded: {Reason}")]
+        "{Node}: could not record the history of the nodes' data directories: {Reason}")]
     public static partial void NotNoted(ILogger logger, Exception failure, NodeName node, string reason);
 }

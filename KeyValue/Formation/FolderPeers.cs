@@ -55,7 +55,8 @@ internal sealed class FolderPeers(NodeName self, TimeSpan patience)
         _speaksWith =
             [.. noted.Where(peer => areMost || time - peer.NotedAt >= patience).Select(peer => peer.Node.Name)];
         _speaksWithAll = _speaksWith.Count == _peers.Count;
-        // A cluster that one node formed has single replicas, too, but gets more as it grows.
+        // A cluster formed by one node also starts with one replica per group, but gains more as it grows, so it does
+        // not count.
         bool hasSingleReplicas = record.Nodes.Count > 1 && record.Groups.All(group => group.Replicas.Count == 1);
         bool mayBeAlone = (hasSingleReplicas || _isLastOne) && time - _beganAt >= patience;
         return _speaksWith.Count > 0 || mayBeAlone;

@@ -2,8 +2,10 @@ using System.Text;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Shared parts of the formation encodings. What is read is bounded, and bytes that make no sense end in a
-/// <see cref="FormationException"/>.</summary>
+/// <summary>
+/// Shared parts of the formation encodings. Lengths and counts are limited when read, and invalid bytes cause a
+/// <see cref="FormationException"/>.
+/// </summary>
 internal static class FormationCodec
 {
     private const int MaxItems = 100_000;
@@ -47,8 +49,9 @@ internal static class FormationCodec
         return ReadBytes(reader, length);
     }
 
-    /// <summary>Reads what <see cref="BinaryWriter.Write(string)"/> wrote. Bytes that are no text are refused, not
-    /// replaced.</summary>
+    /// <summary>
+    /// Reads what <see cref="BinaryWriter.Write(string)"/> wrote. Invalid UTF-8 is refused, not replaced.
+    /// </summary>
     public static string ReadText(BinaryReader reader) =>
         s_strict.GetString(ReadBytes(reader, reader.Read7BitEncodedInt()));
 

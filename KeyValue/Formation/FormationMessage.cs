@@ -95,13 +95,13 @@ internal sealed record FormationHello(NodeName From, StoreId Store, byte[] Plan)
 /// <summary>"The cluster is formed; this is its record."</summary>
 internal sealed record FormationDecided(NodeName From, StoreId Store, byte[] Record) : FormationMessage(From, Store);
 
-/// <summary>"You cannot be of this cluster, because ..."</summary>
+/// <summary>"You cannot join this cluster, for this reason."</summary>
 internal sealed record FormationRefused(NodeName From, StoreId Store, string Reason) : FormationMessage(From, Store);
 
 /// <summary>"These are the lives of my folder."</summary>
 internal sealed record FolderTold(NodeName From, StoreId Store, FolderHistory Folder) : FormationMessage(From, Store);
 
-/// <summary>"It is on my disk that your folder is in this life", or "your folder is an older copy".</summary>
+/// <summary>"I have durably recorded this life of your folder", or "your folder is an older copy".</summary>
 /// <param name="Written">How much had been written to the folder, as far as the sender knows.</param>
 /// <param name="IsOlder">The folder is an older copy: more was written to it than it holds.</param>
 internal sealed record FolderAnswer(NodeName From, StoreId Store, ulong Life, ulong Written, bool IsOlder)

@@ -5,9 +5,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// What a cluster is: its id, nodes, groups and limits. It is decided once, when the cluster forms, and every node
-/// keeps it on its disk; only the members change later. A node whose disk is not the recorded one must not take part,
-/// because it may have forgotten votes that it gave and entries that it acknowledged.
+/// The definition of a cluster: its id, nodes, groups and limits. It is decided once, when the cluster forms, and every
+/// node keeps it on its disk; only the members change later. A node whose disk is not the recorded one must not take
+/// part, because it may have forgotten votes that it gave and entries that it acknowledged.
 /// </summary>
 /// <param name="Nodes">The nodes that formed the cluster.</param>
 /// <param name="Groups">The groups as they were when the cluster formed.</param>
@@ -38,14 +38,16 @@ public sealed record FormationRecord(
         init => _members = value;
     }
 
-    /// <summary>The meta group as this node knew it last, so that the node finds it after a restart. Null: as it was
-    /// when the cluster formed.</summary>
+    /// <summary>
+    /// The meta group as this node knew it last, so that the node finds it after a restart. Null if it has not changed
+    /// since the cluster formed.
+    /// </summary>
     public GroupDescriptor? Meta { get; init; }
 
     /// <summary>
     /// For a node that joined later: groups with this number or a higher one are newer than the node's disk. So no
-    /// earlier disk of the node can have had a replica of them. Null: not known, or the node was there from the
-    /// beginning.
+    /// earlier disk of the node can have had a replica of them. Null if the number is not known, or if the node helped
+    /// to form the cluster.
     /// </summary>
     public uint? FirstNewGroup { get; init; }
 
