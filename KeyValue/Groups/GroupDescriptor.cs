@@ -22,9 +22,9 @@ public enum ReplicaRole : byte
 /// <summary>Where a replica of a group is.</summary>
 public readonly record struct ReplicaPlacement(ReplicaId Id, NodeName Node, ReplicaRole Role = ReplicaRole.Voter);
 
-/// <summary>What a group is: its key range, its replicas, and the versions of both. Compared by value.</summary>
-/// <param name="Start">Inclusive; empty: unbounded.</param>
-/// <param name="End">Exclusive; empty: unbounded.</param>
+/// <summary>Describes a group: its key range, its replicas, and the versions of both. Compared by value.</summary>
+/// <param name="Start">Inclusive; empty if unbounded.</param>
+/// <param name="End">Exclusive; empty if unbounded.</param>
 /// <param name="RangeVersion">Grows by one with every split or merge.</param>
 /// <param name="ConfigVersion">
 /// The configuration's version. It grows by one if only learners change, and by two if voters change. 0 if the replica
@@ -63,7 +63,7 @@ public sealed record GroupDescriptor(GroupId Group, byte[] Start, byte[] End, ul
     /// <summary>The descriptor of a replica that knows only its group's id.</summary>
     internal static GroupDescriptor Unknown(GroupId group) => new(group, [], [], 0, 0, []);
 
-    /// <summary>Whether this tells nothing but the group's id.</summary>
+    /// <summary>Whether only the group's id is known.</summary>
     internal bool IsUnknown => Replicas.Count == 0 && ConfigVersion == 0;
 
     /// <summary>
@@ -78,8 +78,8 @@ public sealed record GroupDescriptor(GroupId Group, byte[] Start, byte[] End, ul
         (Start.Length == 0 || key.SequenceCompareTo(Start) >= 0) && (End.Length == 0 || key.SequenceCompareTo(End) < 0);
 
     /// <summary>Whether every key of a range belongs to this group; true for a range that holds no key.</summary>
-    /// <param name="start">Inclusive; empty: unbounded.</param>
-    /// <param name="end">Exclusive; empty: unbounded.</param>
+    /// <param name="start">Inclusive; empty if unbounded.</param>
+    /// <param name="end">Exclusive; empty if unbounded.</param>
     public bool ContainsRange(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         if (!end.IsEmpty && start.SequenceCompareTo(end) >= 0) return true;

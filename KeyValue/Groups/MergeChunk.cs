@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A chunk of the content that the source of a merge sends to the target.</summary>
-/// <param name="Source">Its group, range and range version; no members.</param>
+/// <param name="Source">The source's id, range and range version, without its members.</param>
 /// <param name="OffsetBytes">The chunk's offset in the content.</param>
 /// <param name="TotalBytes">The length of the whole content.</param>
 /// <param name="Checksum">CRC-32C of the whole.</param>
@@ -15,6 +15,6 @@ public sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long Offs
     /// <summary>A group that holds more is not merged into another.</summary>
     internal const int MaxTotalBytes = 8 << 20;
 
-    /// <summary>Each part goes through the target's log as one entry.</summary>
+    /// <summary>The size limit of a chunk. Each chunk becomes one entry in the target's log.</summary>
     internal const int MaxDataBytes = 512 << 10;
 }
