@@ -9,7 +9,7 @@ internal interface INodeWatcher
 
     ulong Incarnation { get; }
 
-    /// <summary>A node that it watches is suspected, came back or was started anew. Called on any thread.</summary>
+    /// <summary>Called, on any thread, when a watched node becomes suspected, comes back or restarts.</summary>
     void NodeChanged();
 }
 
