@@ -9,7 +9,7 @@ internal sealed class Alarms
     /// <summary>Invariant: no alarm is earlier.</summary>
     private TimeSpan _earliest = TimeSpan.MaxValue;
 
-    /// <param name="time">By the node's clock; null: the replica needs no alarm any more.</param>
+    /// <param name="time">The alarm time on the node's clock, or null to cancel the alarm.</param>
     public void Set(Replica replica, TimeSpan? time)
     {
         lock (_lock)

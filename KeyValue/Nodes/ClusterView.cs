@@ -13,7 +13,7 @@ public sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnl
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descriptor, NodeName? Leader);
 
-/// <summary>Puts together what the nodes say of themselves.</summary>
+/// <summary>Combines the nodes' reports into the status of the cluster.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterView
 {
@@ -80,7 +80,9 @@ public static class ClusterView
         return newest.Values;
     }
 
-    /// <summary>Counts the clocks' offsets from their median, so that they do not depend on who measured.</summary>
+    /// <summary>
+    /// Makes the clock offsets relative to their median, so that they do not depend on which node measured them.
+    /// </summary>
     private static NodeStatus[] CenterClocks(NodeStatus[] nodes)
     {
         TimeSpan[] offsets = [.. nodes.Select(node => node.Health?.ClockOffset).OfType<TimeSpan>().Order()];

@@ -32,7 +32,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
             return;
         }
         node.Liveness.Heard(sender);
-        // The messages count as lost on the way.
+        // Drop the messages, as if the network had lost them.
         if (!node.Folders.SpeaksWith(sender)) return;
         while (reader.TryReadNext(out MessageAddress address, out RaftMessage? message, out status))
         {
@@ -73,7 +73,8 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
     }
 
     /// <summary>
-    /// The node that sent a frame. Null if it is no other node of this cluster, or if the frame is not for this node.
+    /// The node that sent a frame. Null if the sender is not another node of this cluster, or if the frame is not for
+    /// this node.
     /// </summary>
     private NodeName? FindSender(in FrameHeader header, FormationRecord record) =>
         IsForThis(header, record) && node.Directory.NodeOf(header.From) is { } sender && sender != node.Name
@@ -96,8 +97,8 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         if (own?.Id == address.To)
         {
             // While a replica is not open, its messages are lost. A failed replica must be told of its removal now,
-            // because it will never open again. Any other one is told when it is open: a group that was split off may
-            // still need its log.
+            // because it will never open again. Any other replica is told once it is open, because a group that was
+            // split off may still need its log.
             if (message is ReplicaRemoved && live is { Status.Role: "failed" }) node.Retire(address.Group, address.To);
         }
         else if (address.To <= node.Storage.FindReplica(address.Group).Removed)
@@ -114,15 +115,16 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         {
             node.Create(address.Group, address.To);
         }
-        // The group has given this node a new replica, so it has removed the old one. That holds nothing and can go at
-        // once; a later message creates the new one.
+        // The group has given this node a new replica, so it has removed the old one. The old replica is empty and can
+        // be deleted at once; a later message creates the new one.
         else if (own is { Start: null, Base: null } && live is { StopReason: null, HoldsNothing: true }
             && live.Id == own.Id)
         {
             node.Retire(address.Group, own.Id);
         }
-        // A group has only one replica on a node, so the old one was removed and does not know it yet. It may go only
-        // when a member says so. A member does that as an answer to any message of the old replica.
+        // A group has only one replica on a node, so the old one was removed and does not know it yet. It may be
+        // deleted only when a member confirms the removal. A member does that in answer to any message from the old
+        // replica, so send one.
         else
         {
             node.Send(sender, new MessageAddress(address.Group, own.Id, address.From), GroupMembers.MembershipQuestion);
@@ -137,7 +139,9 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         _ => false,
     };
 
-    /// <summary>A replica never changes its node.</summary>
+    /// <summary>
+    /// Whether the formation record places this replica on another node. A replica never changes its node.
+    /// </summary>
     private bool WasFormedElsewhere(FormationRecord record, MessageAddress address) =>
         record.Groups.FirstOrDefault(group => group.Group == address.Group) is { } formed
         && formed.Replicas.Any(replica => replica.Id == address.To && replica.Node != node.Name);

@@ -18,7 +18,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     private readonly StoreNodeOptions _options;
     private readonly BoundedSender _sender;
 
-    // A sender of their own, so that the steps of transactions and repairs never push out a report.
+    // Transaction steps and repair messages have their own sender, so that they never crowd out a report.
     private readonly BoundedSender _stepSender;
     private readonly TransactionResolver _resolver;
     private readonly MergeCourier _courier;

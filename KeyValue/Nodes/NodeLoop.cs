@@ -3,9 +3,10 @@ using System.ComponentModel;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Runs the store's short tasks in the order of their arrival, on as few threads as keep up with them. The thread pool
-/// would wake a thread for almost every task, which costs more than most turns of a replica. The order also batches: a
-/// task that sends frames or begins a flush runs after the turns that wait already, and takes along what they produce.
+/// Runs the store's short tasks in the order of their arrival, on as few threads as the load allows. The thread pool
+/// would wake a thread for almost every task, which costs more than most turns of a replica. The order also creates
+/// batches: a task that sends frames or begins a flush runs after the turns that are already queued, and includes their
+/// output.
 /// </summary>
 /// <remarks>Tasks may run side by side: a task that arrives when the loop has been busy for a millisecond brings one more
 /// thread. So a heavy load uses all cores, and a long task holds up the others only until the next one arrives, which
@@ -15,8 +16,9 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxThreads) : TaskScheduler
 {
-    /// <summary>After so long without a rest, the loop takes one more thread, and a thread lets other work go
-    /// first.</summary>
+    /// <summary>
+    /// After being busy for this long, the loop adds a thread, and a running thread yields to other work.
+    /// </summary>
     internal static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(1);
 
     private readonly long _slice = (long)(Slice.TotalSeconds * time.TimestampFrequency);

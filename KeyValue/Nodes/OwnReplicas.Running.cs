@@ -29,7 +29,7 @@ internal sealed partial class OwnReplicas
 
     public void SetAlarm(Replica replica, TimeSpan? time) => _alarms.Set(replica, time);
 
-    /// <summary>A replica was opened, or fell asleep, or woke.</summary>
+    /// <summary>Called when a replica opens, falls asleep or wakes.</summary>
     public void NoteAsleep(Replica replica)
     {
         // The opening and the first turn may both call this. With the lock, the host hears the newer state last.

@@ -179,14 +179,14 @@ internal sealed partial class OwnReplicas(
             live = _open.Find(group);
             if (_own.TryGetValue(group, out OwnReplica? own))
             {
-                // A later replica came by a snapshot; or this one has a state already, or will have one as soon as it
-                // is open.
+                // Do nothing if a newer replica exists, which a snapshot fills. Also do nothing if this replica has a
+                // state, or will have one once it is open.
                 bool hasState = own.Base is not null || live is { Descriptor.IsUnknown: false };
                 if (own.Id > id || (own.Id == id && hasState && !resets)) return;
             }
             _own[group] = new OwnReplica(group, id, Start: null, start, isBesideLeader);
         }
-        // Opened without this state, it could only wait for a leader's snapshot.
+        // An instance that was opened without this state could only wait for a leader's snapshot.
         live?.Stop("it begins again, with the state that the split gave it");
         ReplicasLog.Begins(node.Logger, node.Name, group, id, start.Descriptor);
         options.ReplicaWanted?.Invoke(group);

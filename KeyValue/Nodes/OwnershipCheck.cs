@@ -5,8 +5,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Checks regularly that a node still owns its storage, where another process can open it. If it does not, the node's
-/// replicas are stopped.
+/// Checks regularly that a node still owns its storage, if other processes can open that storage. Stops the node's
+/// replicas when ownership is lost.
 /// </summary>
 internal sealed class OwnershipCheck(INodeStorage storage, StoreNodeOptions options, Action<string> stopReplicas)
 {

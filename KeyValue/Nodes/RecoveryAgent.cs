@@ -11,7 +11,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     private ulong? _round;
     private bool _isWorking;
 
-    // Why the last order failed, until a survey has told it.
+    // Why the last order failed. Cleared once a survey has reported it.
     private string? _failure;
 
     public async Task<NodeSurvey> SurveyAsync()
@@ -28,7 +28,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
             else if (replica is not null && await ReplicaRemains.ReadAsync(replica) is { } read) remains.AddRange(read);
             else return survey with { Status = SurveyStatus.Busy, Text = $"{node.Name} opens its replicas" };
         }
-        // The keys of a group that was split off meanwhile would seem to have no copy.
+        // If the groups changed meanwhile, the keys of a newly split-off group would seem to have no copy.
         return groups.SequenceEqual(node.OwnGroups) ? Complete(survey with { Failed = failed }, remains)
             : survey with { Status = SurveyStatus.Busy, Text = $"the groups of {node.Name} are changing" };
     }

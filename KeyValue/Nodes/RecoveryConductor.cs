@@ -9,7 +9,9 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
 {
     private static readonly TimeSpan SurveyLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Below the time limit of a client's attempt.</summary>
+    /// <summary>
+    /// How long a request waits for its step. This is shorter than the client's limit for one attempt.
+    /// </summary>
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMilliseconds(300);
 
     private readonly Lock _lock = new();

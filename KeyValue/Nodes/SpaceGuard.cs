@@ -8,7 +8,9 @@ namespace Orleans.Raft.KeyValue;
 /// when their leaders must refuse writes. Thread-safe.</summary>
 internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions options)
 {
-    /// <summary>The disk is measured so often that writes at this rate cannot use up the room unseen.</summary>
+    /// <summary>
+    /// The disk is measured often enough that writes at this rate cannot use up the room between two measurements.
+    /// </summary>
     private const double FastestBytesPerSecond = 4L << 30;
 
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMilliseconds(500);

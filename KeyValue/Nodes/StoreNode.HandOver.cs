@@ -14,7 +14,9 @@ public sealed partial class StoreNode
     /// Starts transferring the leadership of every group that this node leads. A single caller should repeat this until
     /// the node stops, because a follower may fall behind or leave, and other nodes may hand groups to this one.
     /// </summary>
-    /// <param name="leaves">Whether another node is also about to stop and so must not lead. Null: none is.</param>
+    /// <param name="leaves">
+    /// Whether another node is also about to stop and so must not lead. Null if no other node is stopping.
+    /// </param>
     /// <returns>How many groups this node still leads that a live, staying node could take.</returns>
     public int HandOver(Func<NodeName, bool>? leaves = null)
     {

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>What the node's replicas may ask of it.</content>
+/// <content>The services that the node provides to its replicas.</content>
 public sealed partial class StoreNode : IReplicaHost
 {
     TimeSpan IReplicaHost.Now => Now;

@@ -30,7 +30,7 @@ public sealed partial class StoreNode
     /// <param name="scheduler">The scheduler for the replica's turns.</param>
     /// <param name="setTicking">
     /// Called with true when the replica starts to need ticks, and with false when it no longer does. It runs on the
-    /// scheduler or within this method, under the node's lock, and must not wait. Null: this node ticks the replica.
+    /// scheduler or within this method, under the node's lock, and must not wait. If null, this node ticks the replica.
     /// </param>
     /// <exception cref="ReplicaRefusedException">The group has no replica on this node, or not any more.</exception>
     public async Task<Replica> OpenReplicaAsync(GroupId group, TaskScheduler scheduler, Action<bool>? setTicking)

@@ -278,7 +278,7 @@ public sealed partial class StoreNode : IAsyncDisposable
                 $"the disk of {Name} has not answered a flush for {stall.TotalSeconds:F1} s");
     }
 
-    /// <summary>Dies as a crashed process does; see <see cref="INodeStorage.CrashAsync"/>.</summary>
+    /// <summary>Stops the node as if its process had crashed; see <see cref="INodeStorage.CrashAsync"/>.</summary>
     public async Task CrashAsync()
     {
         _metrics?.Dispose();
@@ -335,7 +335,8 @@ public sealed partial class StoreNode : IAsyncDisposable
         await Folders.BeginAsync(record, isNewFolder);
         lock (_lock)
         {
-            // Without a controller nobody collects the nodes' levels, but then one program has set up all nodes.
+            // Without a controller, the nodes' levels are not collected. One program has then set up all nodes, so this
+            // node's level applies.
             int level = _options.Controller is null ? _options.KnownLevel : -1;
             _cluster.BeginRanges(record, level);
             _replicas.FindOwnReplicas(record);

@@ -26,32 +26,40 @@ public sealed record StoreNodeOptions
     public bool JoinsIfFormed { get; init; }
 
     /// <summary>
-    /// Called for each new replica that the host must open with <see cref="StoreNode.OpenReplicaAsync(GroupId,
-    /// TaskScheduler)"/>. It runs on any thread and should only queue the work. Replicas that exist when the cluster
-    /// has formed are listed in <see cref="StoreNode.OwnGroups"/> instead. Null: the host polls that list.
+    /// Called for each new replica that the host must open with
+    /// <see cref="StoreNode.OpenReplicaAsync(GroupId, TaskScheduler)"/>. It runs on any thread and should only queue
+    /// the work. Replicas that exist when the cluster has formed are listed in <see cref="StoreNode.OwnGroups"/>
+    /// instead. If null, the host polls that list.
     /// </summary>
     public Action<GroupId>? ReplicaWanted { get; init; }
 
     /// <summary>Whether the node publishes metrics on the meter <c>Orleans.Raft</c>. Default false.</summary>
     public bool IsMeasured { get; init; }
 
-    /// <summary>Groups to form with, dividing printable ASCII evenly. Null: 4 for a new cluster, whatever it has for a
-    /// formed one.</summary>
+    /// <summary>
+    /// How many groups a new cluster starts with. They divide printable ASCII evenly. If null, a new cluster gets 4 and
+    /// an existing one keeps its groups.
+    /// </summary>
     public int? Groups { get; init; }
 
     /// <summary>Keys to divide the key space at, instead of <see cref="Groups"/>.</summary>
     public IReadOnlyList<byte[]>? SplitKeys { get; init; }
 
-    /// <summary>Replicas of each group of a new cluster, 1 to 9; as many as there are nodes if those are fewer. Of
-    /// 2n + 1 replicas any n may fail. Default 3.</summary>
+    /// <summary>
+    /// How many replicas each group of a new cluster has, 1 to 9, but at most one per node. A group of 2n + 1 replicas
+    /// survives the failure of any n. Default 3.
+    /// </summary>
     public int ReplicationFactor { get; init; } = FormationPlan.ReplicationFactor;
 
-    /// <summary>A label of where the node stands, such as a rack or a data centre: groups spread over zones. Default:
-    /// none.</summary>
+    /// <summary>
+    /// A label for the node's location, such as a rack or a data centre. Each group's replicas are spread over zones.
+    /// Default: none.
+    /// </summary>
     public string Zone { get; init; } = "";
 
     /// <summary>
-    /// The controller's settings, the same on every node. Null: the cluster forms without a controller or a meta group.
+    /// The controller's settings, the same on every node. If null, the cluster forms without a controller or a meta
+    /// group.
     /// </summary>
     public ControllerOptions? Controller { get; init; } = new();
 
@@ -96,8 +104,10 @@ public sealed record StoreNodeOptions
     /// not begin to use newer commands meanwhile. Null if there can be no such process.</summary>
     public Func<bool>? HasOlderHosts { get; init; }
 
-    /// <summary>Says how many nodes keep their data on this node's disk, each of which needs a reserve. Null: only
-    /// this one.</summary>
+    /// <summary>
+    /// Says how many nodes keep their data on this node's disk, each of which needs a reserve. Null if this node has
+    /// the disk to itself.
+    /// </summary>
     public Func<int>? NodesOnDisk { get; init; }
 
     public const int DefaultGroups = 4;

@@ -3,12 +3,12 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Ends transactions over several groups in place of a client that died or is too slow. It tries each step once; what
-/// is left stays overdue and comes here again. Any thread may call it.
+/// Ends transactions over several groups in place of a client that died or is too slow. It tries each step once. A
+/// transaction that remains unfinished stays overdue and is passed here again. Any thread may call it.
 /// </summary>
 internal sealed class TransactionResolver(StoreNode host, IControlNode node, TimeProvider time)
 {
-    /// <summary>Fits into a control frame even with the longest keys.</summary>
+    /// <summary>This many steps fit into a control frame, even with the longest keys.</summary>
     private const int StepsPerCall = 100;
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
@@ -35,7 +35,9 @@ internal sealed class TransactionResolver(StoreNode host, IControlNode node, Tim
         lock (_lock) _calls.GetValueOrDefault(reply.Call)?.TrySetResult(reply);
     }
 
-    /// <summary>Asks the deciding groups what became of the transactions, and finishes the parts that way.</summary>
+    /// <summary>
+    /// Asks the deciding groups for the transactions' outcomes, and commits or aborts the parts accordingly.
+    /// </summary>
     private async Task FinishPartsAsync(PreparedPart[] parts)
     {
         Step[] questions = Array.ConvertAll(parts, part =>
