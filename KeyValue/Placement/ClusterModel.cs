@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed record ClusterModel(
     IReadOnlyList<ModelNode> Nodes, IReadOnlyList<ModelGroup> Groups, bool IsBalanceOn = true);
 
-/// <summary>What administrators want of a node. Stored and sent as one byte.</summary>
+/// <summary>The state that administrators have requested for a node. Stored and sent as one byte.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeIntent : byte
 {

@@ -58,7 +58,7 @@ public sealed record TransferDecision(GroupId Group, NodeName To, string Reason)
 }
 
 /// <summary>A group is divided.</summary>
-/// <param name="Key">Null: at the middle of its bytes.</param>
+/// <param name="Key">The split key, or null to split the group into halves of equal size.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Key, string Reason)
     : Decision(Group, Reason)

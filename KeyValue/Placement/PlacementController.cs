@@ -16,7 +16,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementController
 {
-    /// <summary>What to do next; empty if nothing is to be done.</summary>
+    /// <summary>Returns the next decisions; empty if there is nothing to do.</summary>
     public static IReadOnlyList<Decision> Decide(ClusterModel model, PlacementOptions options)
     {
         var round = new PlacementRound(model, options);

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What the controller aims at, and how much it does at a time.</summary>
+/// <summary>The controller's goals, and its limits on simultaneous changes.</summary>
 public sealed record PlacementOptions
 {
     /// <summary>The most groups that a cluster has.</summary>

@@ -99,7 +99,7 @@ internal sealed class PlacementRound
     /// <paramref name="from"/>.</summary>
     public int ZonesWith(ModelGroup group, NodeName? from, NodeName? to)
     {
-        // Asked for every group and pair of nodes: nothing is allocated.
+        // This runs for every group and pair of nodes, so it avoids allocations.
         IReadOnlyList<ReplicaPlacement> replicas = group.Descriptor.Replicas;
         string? added = to is { } name ? Node(name).Zone : null;
         int zones = added is null ? 0 : 1;
@@ -199,7 +199,7 @@ internal sealed class PlacementRound
     }
 }
 
-/// <summary>A node, with what will be on it when everything decided is done.</summary>
+/// <summary>A node, with the counts that it will have once all decisions are carried out.</summary>
 internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
 {
     public NodeName Name => node.Name;
@@ -220,7 +220,7 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
 
     public int Leaders { get; set; }
 
-    /// <summary>Replicas on the move to it or sent by its leaders.</summary>
+    /// <summary>How many moving replicas this node receives or, as their leader, sends.</summary>
     public int Moves { get; set; }
 
     public void Add(ModelGroup group, int sign)

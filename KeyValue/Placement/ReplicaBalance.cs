@@ -178,6 +178,6 @@ internal sealed class ReplicaBalance
     private static bool IsWorthwhile(long bytes, long difference) =>
         bytes >= difference * WorthwhileShare && bytes <= difference * (1 - WorthwhileShare);
 
-    /// <summary>Evening out is not worth filling a disk.</summary>
+    /// <summary>Whether a node can take the replica now. Balancing never uses a disk that is short of space.</summary>
     private bool HasRoom(ModelGroup group, RoundNode to) => to.HasSpareSpace && _round.HasRoom(group, to);
 }
