@@ -2,14 +2,22 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What is left of a cluster, by the surveys of all nodes that answer: each group's best copy, which groups
-/// have a majority, and who owns which keys. Immutable.</summary>
+/// <summary>
+/// The surviving state of a cluster, built from the surveys of all nodes that answer. It holds each group's best copy,
+/// which groups have a majority, and which group owns which keys. Immutable.
+/// </summary>
 internal sealed class ClusterRemains
 {
-    /// <summary>More elections, splits, merges or changes of members than a copy can have missed.</summary>
+    /// <summary>
+    /// A recovery raises counters by this much. No copy can have missed that many elections, splits, merges or
+    /// membership changes.
+    /// </summary>
     public const ulong CounterJump = 1_000_000;
 
-    /// <summary>More groups than can have been split off without any remaining node hearing of it.</summary>
+    /// <summary>
+    /// A recovery skips this many group ids. That many groups cannot have been split off without a remaining node
+    /// hearing of it.
+    /// </summary>
     public const uint GroupJump = 1000;
 
     private readonly SortedDictionary<GroupId, GroupCopy> _best = [];
@@ -19,7 +27,7 @@ internal sealed class ClusterRemains
     {
         Surveys = surveys;
         Copies = surveys.SelectMany(survey => survey.Copies).ToLookup(copy => copy.Group);
-        // A group has a higher id than the one it was split from, so that one is judged first.
+        // A group has a higher id than its parent, so this order handles the parent first.
         foreach (IGrouping<GroupId, GroupCopy> group in Copies.OrderBy(group => group.Key))
         {
             GroupCopy? best = group.Where(copy => !copy.Descriptor.IsUnknown && !IsFromOverwrittenSplit(copy))
@@ -44,7 +52,9 @@ internal sealed class ClusterRemains
     /// <summary>The best copy of the meta group; empty if none is left.</summary>
     public MetaState Meta { get; } = new();
 
-    /// <summary>Whose copy of each key is the latest. Keys without any copy have the meta group's id.</summary>
+    /// <summary>
+    /// Maps each key to the group with its latest copy. Keys without any copy map to the meta group's id.
+    /// </summary>
     public RangeMap Owners { get; }
 
     /// <summary>The nodes that an earlier recovery, perhaps an unfinished one, has given up.</summary>
@@ -82,7 +92,7 @@ internal sealed class ClusterRemains
 
     private bool HasMajority(GroupDescriptor group)
     {
-        // While all its nodes work, a missing replica is only late.
+        // If all the group's nodes work, a missing replica is not lost; it has only not appeared yet.
         if (group.Replicas.All(replica => Surveys.Any(survey =>
             survey.Node.Name == replica.Node && !survey.Failed.Contains(group.Group)))) return true;
         return HasMajorityWith(ReplicaRole.Incoming) && HasMajorityWith(ReplicaRole.Outgoing);

@@ -37,7 +37,9 @@ internal sealed class MetaRepair
         }
     }
 
-    /// <summary>A group whose keys others serve now counts as merged, so the controller deletes its replicas.</summary>
+    /// <summary>
+    /// Marks a group as merged if other groups now serve its keys, so that the controller deletes its replicas.
+    /// </summary>
     private void EndReplacedGroups()
     {
         foreach (GroupId group in Meta.Groups.Keys.Union(_remains.Copies.Select(copies => copies.Key))
@@ -53,14 +55,16 @@ internal sealed class MetaRepair
         }
     }
 
-    /// <summary>The group that has replaced one which owns no keys; null if it is not safe to end that one.</summary>
+    /// <summary>
+    /// Finds the replacement of a group that owns no keys; null if that group cannot safely be ended.
+    /// </summary>
     private GroupId? FindHeir(GroupId group)
     {
         GroupCopy? copy = _remains.Best.GetValueOrDefault(group);
         if ((copy?.Descriptor ?? Meta.Groups.GetValueOrDefault(group)) is not { } range)
         {
-            // Only empty replicas are left: of a lost split, or of a revival that was cut short. But a working
-            // controller may also have just ordered a split.
+            // Only empty replicas of the group are left. They come from a lost split or an interrupted revival, unless
+            // a working controller has just ordered the split.
             bool isLeftOver = !IsMetaAlive || group.Value >= Meta.NextGroup + (ClusterRemains.GroupJump / 2)
                 || (group.Value < Meta.NextGroup && !Meta.Splits.ContainsKey(group));
             return isLeftOver ? _remains.Owners.Groups[0].Group : null;
@@ -85,7 +89,10 @@ internal sealed class MetaRepair
         }
     }
 
-    /// <summary>The copy may have missed joins, splits and the steps of merges. Leaders report the rest.</summary>
+    /// <summary>
+    /// Repairs a copy of the meta group that may have missed joins, splits and merge steps. The leaders' reports supply
+    /// the rest.
+    /// </summary>
     private void MakeUpForLostRows()
     {
         _rows.Add(MetaRows.PutNextGroup(_remains.UnusedGroup));

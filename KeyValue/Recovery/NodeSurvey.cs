@@ -17,7 +17,7 @@ internal enum SurveyStatus
     Lost,
 }
 
-/// <summary>What a node holds and knows.</summary>
+/// <summary>A node's report, for a recovery, of its replicas and its knowledge of the cluster.</summary>
 /// <param name="Text">Why it is not ready.</param>
 /// <param name="Round">Changes with every order that the node takes, and with every start.</param>
 internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, string Text, ulong Round)
@@ -44,9 +44,11 @@ internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, strin
     public uint HighestGroup { get; init; }
 }
 
-/// <summary>What a replica would hold after applying its whole log.</summary>
-/// <param name="Origin">The group whose replica holds the copy. It is another one if the copy comes from a split that
-/// is in the log but not applied yet.</param>
+/// <summary>Describes the state that a replica would have after applying its whole log.</summary>
+/// <param name="Origin">
+/// The group whose replica holds the copy. This differs from the copy's own group if the copy comes from a split that
+/// is in the log but not applied yet.
+/// </param>
 /// <param name="Descriptor">Unknown if the replica is still empty.</param>
 internal sealed record GroupCopy(
     NodeName Node, GroupId Origin, ReplicaId Replica, GroupDescriptor Descriptor, EntryId Last)

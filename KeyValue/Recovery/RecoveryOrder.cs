@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a node must do for a recovery. The next survey shows whether it was done.</summary>
+/// <summary>A node's instructions for one step of a recovery. The next survey shows whether it was done.</summary>
 /// <param name="Round">The round of the survey that this order is based on. The node ignores the order in any other
 /// round, so a late or repeated one does nothing.</param>
 /// <param name="Counter">Above every term, epoch, replica id and descriptor version of the lost history.</param>
@@ -16,7 +16,10 @@ internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, 
     /// <summary>The groups that have gone on without their failed replica on this node.</summary>
     public IReadOnlyList<GroupId> Delete { get; init; } = [];
 
-    /// <summary>Changes to the meta group: part of its revival if there is one, else for the controller.</summary>
+    /// <summary>
+    /// Changes to the meta group's rows. They are applied during its revival if there is one, and otherwise by the
+    /// controller.
+    /// </summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
 }
 

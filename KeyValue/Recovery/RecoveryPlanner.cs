@@ -21,7 +21,7 @@ internal sealed class RecoveryPlanner
     private readonly Revival[] _chosen;
     private readonly FormationNode[] _lost;
 
-    // The range of the group that was asked for; null if all were, or if nobody knows it.
+    // The range of the requested group; null if all groups were requested or the range is unknown.
     private readonly GroupDescriptor? _asked;
 
     /// <param name="known">The map of the node that plans.</param>
@@ -38,7 +38,10 @@ internal sealed class RecoveryPlanner
         _lost = _chosen.Length > 0 ? [.. remains.Missing] : [];
     }
 
-    /// <summary>A better copy drops out only with its node or by failing, so these are losses too.</summary>
+    /// <summary>
+    /// The losses that need consent. Lost nodes and failed replicas are included, because those are the only ways to
+    /// lose a better copy.
+    /// </summary>
     private IEnumerable<string> Losses => _chosen.Select(revival => revival.Loss)
         .Concat(_lost.Select(LossOf)).Concat(_remains.Surveys.SelectMany(survey => survey.Failed
             .Where(group => !_remains.IsAlive(group)).Select(group => $"{group} on {survey.Node.Store.Value}")));
@@ -69,8 +72,10 @@ internal sealed class RecoveryPlanner
             GroupCopy? copy = range.Group == GroupId.Meta ? null : _remains.Best[range.Group];
             bool isAlive = copy is not null && _remains.IsAlive(copy.Group);
             if (isAlive && !_remains.IsStranded(copy!)) continue;
-            // A group has one range, and a group that has a majority is never overwritten. A removed replica deletes
-            // itself once the groups that were split off from it are safe, so its data is saved before those.
+            // The copy gets a new group id in three cases. Its id may be in use already, and a group has only one
+            // range. Its group may have a majority, and is then never overwritten. Or its replica may have been
+            // removed. A removed replica deletes itself once the groups that were split off from it are safe, so its
+            // data is saved before theirs.
             GroupId id = copy is not null && !isAlive && !copy.Descriptor.HasLeft(copy.Replica, copy.Node)
                 && usedIds.Add(copy.Group) ? copy.Group : new GroupId(unused++);
             revivals.Add(new Revival(id, range.Start, range.End, copy?.Node ?? anyNode, copy));
@@ -88,7 +93,10 @@ internal sealed class RecoveryPlanner
             || (!_remains.IsAlive(group) && _asked?.Overlaps(revival.Start, revival.End) == true);
     }
 
-    /// <summary>The order matters: no step destroys anything that a later one needs.</summary>
+    /// <summary>
+    /// Finds the next step; null if none is left. The order ensures that no step destroys anything that a later one
+    /// needs.
+    /// </summary>
     private RecoveryStep? FindWork()
     {
         // From here on the lost nodes cannot complete a majority with the remaining ones.
@@ -108,7 +116,9 @@ internal sealed class RecoveryPlanner
         return Revive(revival => revival.Group != GroupId.Meta, []) ?? DeleteFailed() ?? Revive(_ => true, rows);
     }
 
-    /// <summary>A restart could bring failed replicas back, as a majority of the old group.</summary>
+    /// <summary>
+    /// Deletes failed replicas. Otherwise a restart could bring them back as a majority of the old group.
+    /// </summary>
     private RecoveryStep? DeleteFailed()
     {
         RecoveryOrder[] orders = [.. _remains.Surveys.Select(survey => OrderFor(survey.Node.Name) with
@@ -123,7 +133,7 @@ internal sealed class RecoveryPlanner
 
     private RecoveryStep? Revive(Func<Revival, bool> isDue, MetaRow[] rows)
     {
-        // A new group has a higher id than the one that holds its data.
+        // Revive a new group before the group that holds its data. The new group has the higher id.
         RecoveryOrder[] orders = [.. _chosen.Where(isDue).OrderByDescending(revival => revival.Group)
             .GroupBy(revival => revival.Node)
             .Select(here => OrderFor(here.Key) with { Revivals = [.. here], Rows = rows })];
@@ -133,8 +143,8 @@ internal sealed class RecoveryPlanner
 
     private RecoveryOrder OrderFor(NodeName node)
     {
-        // No group takes a million versions in every second, so the time in microseconds is above all lost ones. That
-        // holds for the next recovery too, as long as this one does not jump ahead of a clock that works.
+        // No group uses a million versions per second, so the time in microseconds exceeds every lost version. To keep
+        // that true for the next recovery, jump ahead of the clock only if the clock is wrong.
         long seen = _remains.Best.Values.Select(copy => copy.LastVersion).DefaultIfEmpty().Max();
         long clock = _now.ToUnixTimeMilliseconds() * 1000;
         bool isClockBehind = _now.Year < 2000 || seen - clock > TimeSpan.MicrosecondsPerMinute;

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Tells an administrator what a recovery would do, and what may be missing afterwards.</summary>
 internal static class RecoveryText
 {
-    /// <param name="others">What needs a recovery too, but was not asked for.</param>
+    /// <param name="others">The revivals that are also needed but were not requested.</param>
     public static IEnumerable<string> Describe(
         ClusterRemains remains, FormationNode[] lost, Revival[] chosen, Revival[] others)
     {

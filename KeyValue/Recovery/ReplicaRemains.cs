@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// All that one replica holds: its state with the rest of its log applied, and the groups which that rest splits off.
-/// A follower learns late that an entry is committed, so acknowledged writes are often among those entries.
+/// Everything that one replica holds: its state after applying the remaining log entries, and the groups that those
+/// entries split off. A follower learns late that an entry is committed, so acknowledged writes are often among those
+/// entries.
 /// </summary>
 internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Term)
 {
@@ -54,7 +55,9 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
 
     private readonly record struct Capture(GroupStateSnapshot State, LogEntry[] Entries, Term Term, bool IsSplitOff)
     {
-        /// <summary>Null for the moment in which the core has taken a snapshot and the state has not.</summary>
+        /// <summary>
+        /// Returns null in the short time when the core has accepted a snapshot that has not yet replaced the state.
+        /// </summary>
         public static Capture? Of(Replica replica) => replica.State.LastApplied.Index != replica.Core.LastApplied
             ? null
             : new Capture(replica.State.Snapshot(), replica.Core.CopyUnapplied(), replica.Core.Term,
