@@ -7,7 +7,9 @@ namespace Orleans.Raft.KeyValue;
 /// Compares this replica's state with the others' at the same entry. A replica that differs from a majority stops, and
 /// the leader removes it, so that the controller adds a new one. Belongs to the replica's turn.
 /// </summary>
-/// <remarks>The digest reads the stored rows. One that writes update would cost every put, and miss damaged memory.
+/// <remarks>
+/// The digest is computed from the stored rows. A running digest, updated by each write, would slow every put and would
+/// miss damaged memory.
 /// </remarks>
 internal sealed class DigestExchange(Replica replica)
 {
@@ -18,7 +20,7 @@ internal sealed class DigestExchange(Replica replica)
 
     private readonly TurnTimer _resend = new(replica);
 
-    // Every replica remembers them, because any one may become the leader that has to remove them.
+    // Every replica remembers the outvoted ones, because it may become the leader that must remove them.
     private readonly List<ReplicaPlacement> _outvoted = [];
     private GroupComparison? _comparison;
     private Term _term;
@@ -32,7 +34,9 @@ internal sealed class DigestExchange(Replica replica)
 
     public bool IsIdle => _outvoted.Count == 0;
 
-    /// <summary>When a leader starts the next comparison. Groups differ in this, so that few compare at once.</summary>
+    /// <summary>
+    /// When a leader starts the next comparison. The interval differs between groups, so that few compare at once.
+    /// </summary>
     public TimeSpan? NextAt => replica.Options.CheckInterval == TimeSpan.Zero || !replica.Maintenance.CanPropose
         ? null
         : _begunAt + (replica.Options.CheckInterval * IntervalFactor);
@@ -61,11 +65,14 @@ internal sealed class DigestExchange(Replica replica)
         _begunAt = replica.Now;
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
-        // The content of a merge is the data alone, without members and log position.
+        // Use the merge encoding, because it holds only the data, without members and log position.
         ReadLater(_comparison, new GroupStateEncoder(state.Snapshot().ForMerge()), digest: 0);
     }
 
-    /// <summary>Ignores a digest that comes before this replica has its own: it asks for all others then.</summary>
+    /// <summary>
+    /// Handles a peer's digest. It is ignored until this replica has computed its own, at which point the replica asks
+    /// all peers for theirs.
+    /// </summary>
     public void OnDigest(ReplicaId from, ReplicaDigest message)
     {
         if (message.IsOutvoted) NoteOutvoted(replica.State.Descriptor.Replicas.Where(member => member.Id == from));

@@ -22,14 +22,16 @@ internal sealed class FirstCampaigns
     {
         if (own.Base is not null && recovered.Snapshot is null)
         {
-            // It begins beside the leader of the group that was split, which served these keys until now.
+            // A split-off replica campaigns at once if it is on the node of its parent's leader, which served these
+            // keys until now.
             return own.IsBesideLeader ? host.Now : null;
         }
         HardState state = recovered.State.HardState;
         // The group has just been formed; the replicas with the lowest ids are spread over the nodes in turn.
         if (state.Term == Term.Zero)
             return own.Start is { } start && start.Replicas.All(replica => own.Id <= replica.Id) ? host.Now : null;
-        // It led, or was about to. The others keep their promises to a leader for an election timeout.
+        // A replica that voted for itself was the leader or a candidate. It waits for an election timeout, because the
+        // others refuse votes for that long.
         return state.VotedFor == own.Id ? host.Now + host.ReplicaOptions.ElectionTimeout : null;
     }
 

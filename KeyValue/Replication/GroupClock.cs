@@ -17,7 +17,9 @@ internal sealed class GroupClock(Replica replica)
     /// <summary>How often the time goes into the log while rows have deadlines.</summary>
     private static readonly TimeSpan DeadlinePeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>The same for a silent group. A restart of all its replicas loses at most this much time.</summary>
+    /// <summary>
+    /// How often a silent group writes the time. A restart of all its replicas loses at most this much time.
+    /// </summary>
     private static readonly TimeSpan SilentPeriod = TimeSpan.FromMinutes(1);
 
     // The group's time and this node's, when this replica began to lead.
@@ -45,7 +47,7 @@ internal sealed class GroupClock(Replica replica)
     private (TimeSpan At, long GroupTimeMilliseconds)? Applied =>
         _appliedTerm == replica.State.TimeTerm ? _applied : null;
 
-    // The time to live of a prepared write is running already.
+    // Prepared writes count too, because their time to live is already running.
     public bool HasDeadlines =>
         replica.State.NextDeadlineMilliseconds != long.MaxValue || replica.State.Transactions.PreparedCount > 0;
 

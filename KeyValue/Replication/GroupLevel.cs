@@ -34,8 +34,8 @@ internal sealed class GroupLevel(Replica replica)
     }
 
     /// <summary>
-    /// Whether a batch needs a higher level than the group has. Its caller has heard of the cluster's, and the group is
-    /// about to get it.
+    /// Whether a batch needs a higher level than the group has. The client already knows the cluster's level, which the
+    /// group is about to reach.
     /// </summary>
     public bool IsTooLowFor(ReadOnlySpan<byte> batch)
     {

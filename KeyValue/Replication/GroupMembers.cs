@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Knows on which nodes the group's replicas are, checks who a message is from, tells replicas that were removed, and
-/// finds out when this one was. Raft §6; Thesis §4. Belongs to the replica's turn.
+/// Tracks the nodes of the group's replicas and checks the sender of each message. It notifies removed replicas, and
+/// detects this replica's own removal. Raft §6; Thesis §4. Belongs to the replica's turn.
 /// </summary>
 internal sealed class GroupMembers(Replica replica)
 {
@@ -18,7 +18,7 @@ internal sealed class GroupMembers(Replica replica)
     // Why this replica leaves as soon as it can; null while it belongs to the group.
     private string? _leaving;
 
-    // The descriptor in which this replica was looked for last.
+    // The last descriptor that was checked for this replica's removal.
     private GroupDescriptor? _checked;
 
     /// <summary>
@@ -27,12 +27,12 @@ internal sealed class GroupMembers(Replica replica)
     /// </summary>
     public static RaftMessage MembershipQuestion { get; } = new HeartbeatReply(new Term(1), 0, LogIndex.Zero);
 
-    /// <summary>Messages whose sender was on another node than it said.</summary>
+    /// <summary>How many messages came from a node that does not hold the sending replica.</summary>
     public long Misplaced { get; private set; }
 
     /// <summary>
-    /// The node of a replica by the configuration in force, or by an earlier one: a replica that was left out is still
-    /// told so.
+    /// A replica's node in the current configuration or an earlier one. Earlier ones count so that a removed replica
+    /// can still be notified.
     /// </summary>
     public NodeName? NodeOf(ReplicaId id)
     {
@@ -40,11 +40,15 @@ internal sealed class GroupMembers(Replica replica)
         return _formerNodes.TryGetValue(id, out NodeName former) ? former : null;
     }
 
-    /// <summary>The same, or the node that a stranger wrote from.</summary>
+    /// <summary>
+    /// A replica's node or, if no known configuration names the replica, the node that its messages came from.
+    /// </summary>
     public NodeName? AddressOf(ReplicaId id) =>
         NodeOf(id) ?? (_strangers.TryGetValue(id, out NodeName node) ? node : null);
 
-    /// <summary>The replica on a node that may lead: no learner, and none that is leaving.</summary>
+    /// <summary>
+    /// The voter on a node; null if there is none. Learners and leaving voters cannot lead, so they do not count.
+    /// </summary>
     public ReplicaId? VoterOn(NodeName node)
     {
         foreach (Member voter in replica.Core.Configuration.Voters)
@@ -61,8 +65,9 @@ internal sealed class GroupMembers(Replica replica)
             change.Configuration, change.Index, change.IsCommitted ? "committed" : "not committed");
     }
 
-    /// <summary>Returns false if a message is not for the core: its sender is not who it says, or it told of a
-    /// removal.</summary>
+    /// <summary>
+    /// Returns false if the core must not get a message, because it came from the wrong node or is a removal notice.
+    /// </summary>
     public bool TakesFrom(ReplicaId from, NodeName sender, RaftMessage message)
     {
         if (NodeOf(from) is not { } known)
@@ -82,14 +87,12 @@ internal sealed class GroupMembers(Replica replica)
             return false;
         }
         TellIfRemoved(from);
-        // A silent leader would take the membership question for old news.
+        // Wake up, because a silent leader would treat the membership question as a late reply.
         if (message is HeartbeatReply { Round: 0 }) replica.Core.Wake(replica.Now);
         return true;
     }
 
-    /// <summary>
-    /// The group goes on without this replica: it leaves as soon as no other replica here needs its log.
-    /// </summary>
+    /// <summary>Marks this replica as removed. It leaves as soon as no other replica here needs its log.</summary>
     public void LeaveFor(string why) => _leaving ??= why;
 
     /// <summary>
@@ -135,8 +138,10 @@ internal sealed class GroupMembers(Replica replica)
         replica.Send(from, new ReplicaRemoved(replica.Core.Term, configuration.Version));
     }
 
-    /// <summary>A replica whose addition was undone does not know that its id was given to a replica on another
-    /// node.</summary>
+    /// <summary>
+    /// Notifies a replica whose addition was undone. It does not know that its id now belongs to a replica on another
+    /// node.
+    /// </summary>
     private void TellIfElsewhere(ReplicaId from, NodeName sender, RaftMessage message)
     {
         Configuration configuration = replica.Core.Configuration;

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a leader knows of its group.</summary>
+/// <summary>A leader's report on its group.</summary>
 /// <param name="Bytes">The size of its keys and values.</param>
 internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long Bytes, long Keys,
     double OperationsPerSecond, byte[]? LoadSplitKey, IReadOnlyList<ModelMember> Members)
@@ -14,10 +14,10 @@ internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long B
 }
 
 /// <summary>A group's merge state, as reported to the controller.</summary>
-/// <param name="Last">The last merge that ended for the group; 0: none.</param>
+/// <param name="Last">The last merge that ended for the group; 0 if there is none.</param>
 /// <param name="HasTaken">Whether the group took over another in that merge.</param>
-/// <param name="Frozen">The merge for which the group is frozen; 0: none.</param>
-/// <param name="Incoming">The merge whose content the group is receiving; 0: none.</param>
+/// <param name="Frozen">The merge for which the group is frozen; 0 if there is none.</param>
+/// <param name="Incoming">The merge whose content the group is receiving; 0 if there is none.</param>
 internal readonly record struct MergeMarks(MergeId Last, bool HasTaken, MergeId Frozen, MergeId Incoming)
 {
     public static MergeMarks Of(MergeState state) => new(state.Last, state.Outcome == MergeOutcome.Taken,

@@ -4,7 +4,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a replica needs from the node it lives on. Any thread may call it.</summary>
+/// <summary>The services that a node provides to its replicas. Any thread may call it.</summary>
 internal interface IReplicaHost
 {
     NodeName Name { get; }
@@ -38,7 +38,7 @@ internal interface IReplicaHost
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
     bool HasLongLogs { get; }
 
-    /// <summary>The log bytes that each replica may then keep.</summary>
+    /// <summary>The log bytes that each replica may keep while the node is over its limit.</summary>
     long LogBytesShare { get; }
 
     ulong NextRandom();
@@ -78,10 +78,10 @@ internal interface IReplicaHost
     /// </summary>
     int Level { get; }
 
-    /// <summary>A group here has a level, so the cluster has it, too.</summary>
+    /// <summary>Reports a group's level. The cluster's level must be at least as high.</summary>
     void LearnLevel(int level);
 
-    /// <summary>Takes note of a group's range and members; older news than what is known changes nothing.</summary>
+    /// <summary>Records a group's range and members, unless newer ones are known.</summary>
     void Learn(GroupDescriptor descriptor);
 
     void NoteLogBytes(long change);
@@ -89,18 +89,18 @@ internal interface IReplicaHost
     /// <summary>The replica was opened, fell asleep or woke.</summary>
     void NoteAsleep(Replica replica);
 
-    /// <summary>A silent replica needs ticks from a time on; null: not any more.</summary>
+    /// <summary>Sets the time from which a silent replica needs ticks again. Null cancels the alarm.</summary>
     void SetAlarm(Replica replica, TimeSpan? time);
 
-    /// <summary>A replica here leads, leads no more, or has other members or another range.</summary>
+    /// <summary>Called when a replica here gains or loses leadership, or its members or range change.</summary>
     void NoteGroupChanged();
 
-    /// <summary>Removes a replica and its data for good; nobody waits for it.</summary>
+    /// <summary>Removes a replica and its data for good, in the background.</summary>
     void Retire(GroupId group, ReplicaId replica);
 
     /// <summary>
-    /// A group was split off from one with a replica here. Its replica on this node begins with the given state, unless
-    /// it has moved on already, came first by a snapshot, or was removed: then nothing happens.
+    /// Starts this node's replica of a split-off group with the given state. Does nothing if that replica is already
+    /// past this state, was filled by a snapshot, or was removed.
     /// </summary>
     /// <param name="isBesideLeader">Whether the replica that split leads its group.</param>
     void StartSplitOffReplica(ReplicaId id, GroupStateSnapshot start, bool isBesideLeader);
@@ -111,7 +111,6 @@ internal interface IReplicaHost
     /// </summary>
     bool IsSettled(GroupId group, ReplicaId id);
 
-    /// <summary>The state that a split-off replica began with is not needed any more: it has a snapshot of its
-    /// own.</summary>
+    /// <summary>Releases a split-off replica's first state, once the replica has a snapshot of its own.</summary>
     void ForgetBase(GroupId group);
 }

@@ -14,7 +14,9 @@ internal sealed class KeySample
     private int _count;
     private int _next;
 
-    /// <summary>Whether the next request's key is wanted; only then it is worth being read.</summary>
+    /// <summary>
+    /// Whether the next request's key should be sampled. The caller need not parse the key otherwise.
+    /// </summary>
     public bool Wants() => ++_seen % Every == 0;
 
     public void Add(ReadOnlySpan<byte> key)

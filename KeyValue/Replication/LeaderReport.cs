@@ -2,8 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a leader tells the cluster's controller about its group: size, load, members. Belongs to the replica's
-/// turn, but any thread may read <see cref="Current"/>.</summary>
+/// <summary>
+/// Builds a leader's report to the controller on its group's size, load and members. Belongs to the replica's turn, but
+/// any thread may read <see cref="Current"/>.
+/// </summary>
 internal sealed class LeaderReport(Replica replica)
 {
     // This many reads cost about as much as one write.
@@ -28,7 +30,9 @@ internal sealed class LeaderReport(Replica replica)
     /// </summary>
     public GroupReport? Current => _current;
 
-    /// <summary>Whether the next request's key is wanted for the sample; only then is it worth being read.</summary>
+    /// <summary>
+    /// Whether the next request's key should be sampled. The caller need not parse the key otherwise.
+    /// </summary>
     public bool WantsKey() => _sample.Wants();
 
     public void AddKey(ReadOnlySpan<byte> key) => _sample.Add(key);
@@ -37,10 +41,10 @@ internal sealed class LeaderReport(Replica replica)
 
     public void CountReads(int count) => _reads += count;
 
-    /// <summary>A key that about half of the recent requests were below; null if there is none.</summary>
+    /// <summary>The median key of recent requests; null if no key divides them.</summary>
     public ReadOnlyMemory<byte>? FindSplitKey() => _sample.Middle(key => replica.State.CanSplitAt(key));
 
-    /// <summary>The range has changed: other keys are asked for from now on.</summary>
+    /// <summary>Clears the key sample, which no longer applies once the range has changed.</summary>
     public void ForgetKeys() => _sample.Clear();
 
     /// <summary>Forgets the measured load: it was that of a follower, or of a larger range.</summary>
@@ -61,7 +65,7 @@ internal sealed class LeaderReport(Replica replica)
         TimeSpan now = replica.Now;
         bool isNews = !leads || before is null || before.Term != core.Term
             || !ReferenceEquals(before.Descriptor, state.Descriptor) || !ReferenceEquals(_merges, state.Merges);
-        // In silence no turn comes for long, so the last report must be exact.
+        // A silent replica may have no turn for a long time, so its last report must be exact.
         if (!isNews && !core.IsSilent && now - _madeAt < MaxAge) return;
         if (before is null) MeasureAnew();
         _madeAt = now;

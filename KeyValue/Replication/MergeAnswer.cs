@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What became of a step of a merge that a replica was asked for.</summary>
+/// <summary>The outcome of a requested merge step.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MergeStatus
 {
@@ -19,7 +19,7 @@ public enum MergeStatus
     /// </summary>
     Refused,
 
-    /// <summary>Not now; nothing happened.</summary>
+    /// <summary>The replica cannot take the step now; nothing happened.</summary>
     Busy,
 
     /// <summary>The step may have happened, or may still happen. It is safe to ask again.</summary>

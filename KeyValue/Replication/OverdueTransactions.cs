@@ -25,7 +25,7 @@ internal sealed class OverdueTransactions(Replica replica)
         if (now < _nextLook) return;
         _nextLook = now + LookPeriod;
 
-        // Followers measure, too: a new leader does not begin to wait all over again.
+        // Followers track the waiting time too, so that a new leader does not start the wait again.
         OpenTransaction[] all = state.Transactions.Snapshot().All;
         Dictionary<TransactionId, TimeSpan> before = _firstSeen;
         _firstSeen = [];

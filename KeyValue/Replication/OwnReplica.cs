@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Base">The state that its group began with when it was split off; kept until a snapshot of its own is
 /// durable. Null for all others.</param>
 /// <param name="IsBesideLeader">
-/// Whether the group it was split off from is led from here: then it should lead, too.
+/// Whether this node leads the parent group. If so, this replica should lead the new group.
 /// </param>
 internal sealed record OwnReplica(
     GroupId Group, ReplicaId Id, GroupDescriptor? Start, GroupStateSnapshot? Base = null, bool IsBesideLeader = false);

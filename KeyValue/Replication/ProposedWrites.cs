@@ -40,7 +40,9 @@ internal sealed class ProposedWrites(Replica replica)
     /// <summary>Removes the write that <see cref="TryFind"/> found.</summary>
     public void RemoveFound() => _waiting.Dequeue();
 
-    /// <summary>Whether they are applied will be decided by another leader: all are answered as unknown.</summary>
+    /// <summary>
+    /// Answers all waiting writes with Unknown, because another leader will decide whether they are applied.
+    /// </summary>
     public void Abandon()
     {
         while (_waiting.TryDequeue(out RequestInput? request))

@@ -3,7 +3,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>How a replica comes up from what its storage holds.</content>
+/// <content>Opens a replica from its storage.</content>
 public sealed partial class Replica
 {
     /// <summary>

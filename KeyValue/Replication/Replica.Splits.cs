@@ -10,7 +10,7 @@ public sealed partial class Replica
     /// Splits the group: the keys from <paramref name="key"/> on go to a new group on the same nodes. On success this
     /// replica has applied the split, but the new group's replica still has to be opened. Never throws.
     /// </summary>
-    /// <param name="key">Null: where about half of the bytes lie on either side.</param>
+    /// <param name="key">The split key, or null to split the group into halves of about equal size.</param>
     /// <param name="child">An id that no group ever had.</param>
     /// <param name="rangeVersion">
     /// The range version that the group must have; null for any. A caller that may retry with the same child must pass
@@ -23,8 +23,7 @@ public sealed partial class Replica
         return input.Result;
     }
 
-    /// <summary>A key that about half of the recent requests were below; null if there is none, or this replica has
-    /// stopped.</summary>
+    /// <summary>The median key of recent requests; null if no key divides them or this replica has stopped.</summary>
     public Task<ReadOnlyMemory<byte>?> FindLoadSplitKeyAsync() => AskAsync<ReadOnlyMemory<byte>>(static replica =>
         replica._report.FindSplitKey());
 

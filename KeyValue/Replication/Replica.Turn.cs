@@ -226,7 +226,7 @@ public sealed partial class Replica
     private void Halt(string reason, bool failed, Exception? failure = null)
     {
         if (!_stop.TrySet(reason, failed)) return;
-        // Another silo taking over a slot is what slots are for, so that is only a warning.
+        // It is normal for another silo to take over a slot, so that is only a warning.
         LogLevel level = failure is FencedException ? LogLevel.Warning : LogLevel.Critical;
         if (failed) ReplicaLog.Failed(Logger, level, failure, Host.Name, Group, Id, Core.Term, reason);
         _requests.AbandonWrites();

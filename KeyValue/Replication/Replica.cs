@@ -180,7 +180,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     private Task<GroupReply> WriteWithoutSpaceAsync(GroupRequest request, string reason)
     {
         StoreLimits limits = Host.LimitsOf(Group);
-        // The turn refuses the whole batch in the other cases.
+        // If this replica does not lead or the batch is malformed, the turn refuses the whole batch.
         return _summary.Role == Role.Leader && CommandBatchReader.IsWellFormed(request.Batch.Span, limits, out _, out _)
             ? SpaceRefusal.ExecuteAsync(request, limits, reason, rest => EnqueueAsync(rest, isOwn: false))
             : EnqueueAsync(request, isOwn: false);
@@ -220,7 +220,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>
     /// Asks the replica to hand its group's leadership to the one on <paramref name="target"/>. That takes one
     /// election; until it is over, but not longer than an election timeout, writes are answered Busy.
-    /// <see cref="Leader"/> and <see cref="Status"/> tell what became of it. Never throws.
+    /// <see cref="Leader"/> and <see cref="Status"/> show the outcome. Never throws.
     /// </summary>
     public Task<TransferStatus> TransferLeadershipAsync(NodeName target)
     {
@@ -231,8 +231,8 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>
     /// Begins a change of the group's members; see <see cref="RaftNode.ChangeMembership"/>. Ids of new replicas must be
-    /// above <see cref="GroupDescriptor.HighestReplica"/>. <see cref="Descriptor"/> tells what became of it. Never
-    /// throws; a replica that has stopped answers <see cref="MembershipOutcome.NotLeader"/>.
+    /// above <see cref="GroupDescriptor.HighestReplica"/>. <see cref="Descriptor"/> shows the outcome. Never throws; a
+    /// replica that has stopped answers <see cref="MembershipOutcome.NotLeader"/>.
     /// </summary>
     public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change)
     {
@@ -266,12 +266,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
         Core.RefusedMessages + _members.Misplaced, State.Merges);
 
-    /// <summary>What other threads see of the replica, as of the end of its last turn.</summary>
+    /// <summary>The replica's state at the end of its last turn, for other threads to read.</summary>
     internal sealed record ReplicaSummary(Role Role, Term Term, LogIndex Commit, LogIndex Applied, NodeName? Leader,
         GroupDescriptor Descriptor, long MemoryBytes, long KeyValueBytes, long LogBytes, long RefusedMessages,
         MergeState Merges);
 }
 
-/// <summary>What <see cref="Replica.DigestAsync"/> found.</summary>
+/// <summary>The result of <see cref="Replica.DigestAsync"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StateDigest(EntryId LastApplied, uint Checksum);

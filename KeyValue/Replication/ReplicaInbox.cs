@@ -1,7 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What waits for a replica: inputs for its next turn, and requests without an answer yet. Any thread may
-/// post.</summary>
+/// <summary>
+/// Queues the inputs for a replica's next turn, and counts its unanswered requests. Any thread may post.
+/// </summary>
 internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, ReplicaOptions options)
 {
     private readonly Lock _lock = new();

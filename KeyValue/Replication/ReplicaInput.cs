@@ -7,7 +7,7 @@ internal abstract class ReplicaInput
 {
     public abstract void Apply(Replica replica);
 
-    /// <summary>What to do instead when the replica has stopped.</summary>
+    /// <summary>Called instead of Apply if the replica has stopped.</summary>
     public virtual void Abandon(Replica replica)
     {
     }
@@ -104,7 +104,7 @@ internal sealed class QuestionInput<T>(Func<Replica, T?> ask) : AskedInput<T?>
     public override void Abandon(Replica replica) => End(null);
 }
 
-/// <summary>A caller's batch; also the promise of its reply.</summary>
+/// <summary>A caller's batch, with the task for its reply.</summary>
 internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaInput
 {
     private readonly TaskCompletionSource<GroupReply> _reply = new(TaskCreationOptions.RunContinuationsAsynchronously);

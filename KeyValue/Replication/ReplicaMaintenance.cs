@@ -56,7 +56,10 @@ internal sealed class ReplicaMaintenance(Replica replica)
         _ => null,
     };
 
-    /// <summary>An image may be missing because its entry is not applied yet. A later entry settles that.</summary>
+    /// <summary>
+    /// Proposes a note and answers once it is applied. An image may be missing only because its entry is not applied
+    /// yet; after the note, that is ruled out.
+    /// </summary>
     private async Task ProposeAndAnswerAsync(RequestInput input, MaintenanceRequest request)
     {
         NoteKind kind = request.Step switch
@@ -77,7 +80,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
         replica.Answer(input, reply);
     }
 
-    /// <summary>One request reaches all leaders on this node, so many groups need few messages.</summary>
+    /// <summary>
+    /// Passes the request to the listed groups' leaders on this node, so that many groups need only one message.
+    /// </summary>
     private async Task TellLeadersAsync(RequestInput input, MaintenanceRequest request)
     {
         Task<bool?>?[] told = Array.ConvertAll(request.Groups, group => replica.Host.Find(group)?.AskAsync<bool>(

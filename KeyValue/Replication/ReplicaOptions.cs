@@ -11,19 +11,23 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// A group without requests for this long falls silent: it sends nothing and needs no ticks until a request arrives
-    /// or a node is suspected. Null: never. Default 1 s.
+    /// or a node is suspected. If null, groups never fall silent. Default 1 s.
     /// </summary>
     public TimeSpan? SilenceAfter { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>A flush that takes longer makes the replica give up leadership and answer Busy. Default 2 s.</summary>
     public TimeSpan StallLimit { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The least growth of a group's log, in payload bytes, after which a snapshot is taken; more if the last
-    /// one was large. Default 32 MiB.</summary>
+    /// <summary>
+    /// A snapshot is taken once a group's log has grown by this many payload bytes, or by more if the last snapshot was
+    /// large. Default 32 MiB.
+    /// </summary>
     public long SnapshotLogBytes { get; init; } = 32 << 20;
 
-    /// <summary>Payload bytes of log entries that all replicas of a node together keep in memory; beyond it those that
-    /// keep more than their share take snapshots earlier. Default 256 MiB.</summary>
+    /// <summary>
+    /// How many payload bytes of log entries a node's replicas may keep in memory together. Above this limit, replicas
+    /// with more than their share take snapshots earlier. Default 256 MiB.
+    /// </summary>
     public long NodeLogBytes { get; init; } = 256 << 20;
 
     /// <summary>
@@ -39,19 +43,27 @@ public sealed record ReplicaOptions
     /// <summary>How long a snapshot's sender waits before it sends a part again. Default 1 s.</summary>
     public TimeSpan SnapshotRetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Requests waiting for an answer in one replica; more are answered Busy. Default 10,000.</summary>
+    /// <summary>
+    /// How many requests may wait for an answer in one replica. Further requests are answered Busy. Default 10,000.
+    /// </summary>
     public int MaxPendingRequests { get; init; } = 10_000;
 
-    /// <summary>Bytes of requests waiting for an answer in one replica, unless it is a single one; more are answered
-    /// Busy. Default 64 MiB.</summary>
+    /// <summary>
+    /// How many bytes of requests may wait for an answer in one replica. Further requests are answered Busy. A single
+    /// request may exceed the limit. Default 64 MiB.
+    /// </summary>
     public long MaxPendingBytes { get; init; } = 64 << 20;
 
-    /// <summary>Bytes of peers' messages in one replica's inbox, unless it is a single one; more are dropped, as a
-    /// network would. Default 64 MiB.</summary>
+    /// <summary>
+    /// How many bytes of peers' messages may wait in one replica's inbox. Further messages are dropped, as if the
+    /// network had lost them. A single message may exceed the limit. Default 64 MiB.
+    /// </summary>
     public long MaxInboxBytes { get; init; } = 64 << 20;
 
-    /// <summary>About how often the replicas of a group compare their data, at most 365 days. Zero: only when an
-    /// administrator asks. Default 10 minutes.</summary>
+    /// <summary>
+    /// About how often the replicas of a group compare their data, at most 365 days. If zero, they compare only when an
+    /// administrator asks. Default 10 minutes.
+    /// </summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Whether writes are refused while this node's disk is nearly full. Default true.</summary>

@@ -1,10 +1,10 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a replica takes of its node's disk.</summary>
-/// <param name="StateBytes">About how long a new snapshot would be.</param>
+/// <summary>The disk space that a replica uses.</summary>
+/// <param name="StateBytes">The estimated size of a new snapshot.</param>
 /// <param name="SnapshotBytes">The length of its last snapshot.</param>
 /// <param name="LogBytes">The payload of the entries that it has applied since then.</param>
-/// <param name="IsDue">Whether the log is long enough for a snapshot on any disk.</param>
+/// <param name="IsDue">Whether the log is long enough for a snapshot even if space is not short.</param>
 internal readonly record struct ReplicaSpace(long StateBytes, long SnapshotBytes, long LogBytes, bool IsDue)
 {
     /// <summary>By how much the next snapshot will be longer than the last.</summary>

@@ -37,7 +37,7 @@ internal sealed class RequestServer(
         switch (request.Request.Kind)
         {
             case RequestKind.Write or RequestKind.Restore: Propose(request); break;
-            // It has nothing to read from yet.
+            // The replica has no state to read from yet.
             case not RequestKind.Write when State.Descriptor.IsUnknown: replica.SendElsewhere(request); break;
             case RequestKind.LinearizableRead: Reads.Add(request); break;
             case RequestKind.LeaseRead when HasLease(): ServeRead(request); break;
@@ -101,7 +101,7 @@ internal sealed class RequestServer(
         }
         _answers.Reset();
         replica.NoteEffects(entry, State.Apply(entry, _answers, changes.Entry));
-        // Removed only now: if applying fails, this request is answered with the others.
+        // Remove the request only now, so that it is still answered with the other waiting writes if applying throws.
         _writes.RemoveFound();
         replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.Host.Name));
     }
@@ -109,7 +109,9 @@ internal sealed class RequestServer(
     /// <inheritdoc cref="ProposedWrites.Abandon"/>
     public void AbandonWrites() => _writes.Abandon();
 
-    /// <summary>Nothing is proposed or read: the callers come again, here or to the group that takes over.</summary>
+    /// <summary>
+    /// Answers Frozen without proposing or reading. The callers retry, here or at the merge's target.
+    /// </summary>
     private void AnswerFrozen(RequestInput request, int count)
     {
         _answers.Reset();
@@ -122,12 +124,12 @@ internal sealed class RequestServer(
         ReadOnlyMemory<byte> batch = request.Request.Batch;
         if (Core.Role != Role.Leader || replica.IsStalled)
         {
-            // The caller may have found no leader anywhere: if it is gone, this replica must find out.
+            // The caller may have found no leader on any node. Wake up, to notice if the leader is gone.
             Core.Wake(replica.Now);
             replica.SendElsewhere(request);
             return;
         }
-        // While a backup finds its moment, the write waits. It then comes here again.
+        // A backup holds writes until it has reached all leaders. A held write returns here afterwards.
         if (replica.Maintenance.Hold.TryHold(request)) return;
         if (!request.IsOwn && !MayPropose(batch.Span, request.Request.Kind))
         {
@@ -150,7 +152,7 @@ internal sealed class RequestServer(
 
     private void ProposeChecked(RequestInput request)
     {
-        // The time that passed in silence counts first.
+        // First account for the time that passed while the group was silent.
         if (Core.IsSilent) clock.Advance();
         switch (Core.Propose(request.Request.Batch, replica.Now, out EntryId entry))
         {
@@ -175,8 +177,10 @@ internal sealed class RequestServer(
     private bool MayPropose(ReadOnlySpan<byte> batch, RequestKind kind) => replica.Group != GroupId.Meta
         && CommandBatchReader.IsWellFormed(batch, State.Limits, out _, out _) && !IsReserved(batch, kind);
 
-    /// <summary>Only the leader itself moves the group's time, splits and merges it. Only a restore sets
-    /// versions.</summary>
+    /// <summary>
+    /// Whether a batch holds a reserved operation. Only the leader may advance the group's time, split it or merge it.
+    /// Only a restore may set versions.
+    /// </summary>
     private static bool IsReserved(ReadOnlySpan<byte> batch, RequestKind kind)
     {
         var commands = new CommandBatchReader(batch);

@@ -15,7 +15,7 @@ internal sealed class RowExpiry(Replica replica, GroupClock clock)
     // The entry that removes rows at present.
     private EntryId? _underWay;
 
-    /// <summary>Rows whose deadline is not after this time of the group may go.</summary>
+    /// <summary>Rows with a deadline at or before this group time may be removed.</summary>
     private long DueUntil => clock.Present - GroupClock.SlackMilliseconds;
 
     /// <summary>Whether a silent group has to wake: to remove rows, or to write the time into its log.</summary>
@@ -48,7 +48,9 @@ internal sealed class RowExpiry(Replica replica, GroupClock clock)
         if (core.Propose(command.ToArray(), replica.Now, out entry) == ProposeOutcome.Appended) _underWay = entry;
     }
 
-    /// <summary>Entries were applied: perhaps more rows are due than one entry removes.</summary>
+    /// <summary>
+    /// Called after entries are applied. Proposes another removal if the last one reached its row limit.
+    /// </summary>
     public void GoOn()
     {
         if (_underWay is { } entry && entry.Index <= replica.Core.LastApplied && replica.State.FoundMostDue) Propose();

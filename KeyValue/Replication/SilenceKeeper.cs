@@ -33,7 +33,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         RaftNode core = replica.Core;
         if (core.Role != Role.Leader || core.IsSilent || !core.MayFallSilent) return;
         if (replica.Now - _lastAskedAt < replica.Options.SilenceAfter) return;
-        // It would have to wake again at once.
+        // Stay awake if the group would soon have to wake for its deadlines.
         if (expiry.NextAt - replica.Now < replica.Options.SilenceAfter) return;
         core.OfferSilence([.. AbsentMembers().Select(member => member.Id)], replica.Now);
     }

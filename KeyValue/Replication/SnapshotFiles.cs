@@ -3,7 +3,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Snapshot files to and from group states, in pieces, without touching a replica.</summary>
+/// <summary>Converts between snapshot files and group states, in pieces, without touching a replica.</summary>
 internal static class SnapshotFiles
 {
     private const int PieceBytes = 256 << 10;

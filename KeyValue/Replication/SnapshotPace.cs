@@ -12,7 +12,7 @@ internal sealed class SnapshotPace(long bytesPerSecond)
     /// <summary>When the bytes sent so far would have finished at the configured rate.</summary>
     private TimeSpan _spentUntil;
 
-    /// <summary>Whether a part may leave now; if so, it counts.</summary>
+    /// <summary>Whether a chunk may be sent now. If so, its bytes count towards the rate.</summary>
     public bool TryTake(int bytes, TimeSpan now)
     {
         lock (_lock)

@@ -19,15 +19,15 @@ internal sealed class SnapshotReceiver(Replica replica)
     public void OnChunk(ReplicaId from, SnapshotChunk chunk)
     {
         RaftNode core = replica.Core;
-        // Only the core learns terms and leaders, from heartbeats. A chunk from any other is late or early, and is
-        // resent if needed.
+        // Only the core learns terms and leaders, from heartbeats. A chunk with another term or leader is late or
+        // early, and is resent if needed.
         if (chunk.Term != core.Term || from != core.Leader) return;
         // A whole snapshot waits for the core's decision in this very turn.
         if (_receiving is { State: not null }) return;
         if (chunk.Snapshot.Index <= core.CommitIndex && !replica.Faults.Has(FaultPoint.SnapshotOverNewerState))
         {
             Acknowledge(from, chunk, chunk.TotalBytes);
-            // The core has it already and only answers, so it does not matter which configuration this names.
+            // The core already has these entries and only replies, so the configuration does not matter.
             Offer(from, chunk.Term, chunk.Snapshot, core.Configuration);
             return;
         }
@@ -65,7 +65,7 @@ internal sealed class SnapshotReceiver(Replica replica)
 
     public void Tick()
     {
-        // It caught up without the snapshot that could not be written.
+        // Clear the problem if the replica has caught up without the snapshot that it could not write.
         if (_trouble.Problem is not null && replica.Core.CommitIndex >= _trouble.Last.Index) _trouble.Forget();
     }
 
@@ -75,7 +75,8 @@ internal sealed class SnapshotReceiver(Replica replica)
     }
 
     /// <summary>
-    /// Finds the transfer that a part belongs to, or begins it; answers the leader where there is none.
+    /// Finds or begins the transfer that a chunk belongs to. If neither is possible, it answers the leader and returns
+    /// false.
     /// </summary>
     private bool TryFindReceiving(ReplicaId from, SnapshotChunk chunk,
         [NotNullWhen(true)] out SnapshotReceiving? receiving)
@@ -148,7 +149,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         replica.Host.Counters.Add(StoreCount.SnapshotReceivedBytes, chunk.Data.Length);
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
         if (file is null) return;
-        // It would replace the log that split-off replicas here still need; the leader tries again.
+        // Drop the snapshot if it would replace a log that split-off replicas need. The leader will retry.
         if (replica.Snapshots.SplitOff.NeedThisLog()) End(receiving);
         else Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);
     }

@@ -10,7 +10,7 @@ internal sealed class SnapshotSender(Replica replica)
 {
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
-    // Followers that need a snapshot while there is none: it is being taken.
+    // Followers that wait for a snapshot which is still being taken.
     private readonly HashSet<ReplicaId> _awaiting = [];
 
     public bool IsIdle => _sending.Count == 0;
@@ -31,7 +31,7 @@ internal sealed class SnapshotSender(Replica replica)
         ReadNextPart(sending);
     }
 
-    /// <summary>The snapshot that followers waited for is there.</summary>
+    /// <summary>Starts sending to the waiting followers, now that the snapshot exists.</summary>
     public void StartAwaiting()
     {
         foreach (ReplicaId follower in _awaiting.ToArray()) Start(follower);
@@ -93,7 +93,9 @@ internal sealed class SnapshotSender(Replica replica)
         _awaiting.Clear();
     }
 
-    /// <summary>A new replica needs a snapshot however short the log is.</summary>
+    /// <summary>
+    /// Takes a snapshot for a follower if possible. A new replica needs one even if the log is short.
+    /// </summary>
     private void Await(ReplicaId follower)
     {
         SnapshotTaking taking = replica.Snapshots.Taking;
@@ -121,7 +123,7 @@ internal sealed class SnapshotSender(Replica replica)
             int read = await sending.Reader.ReadAsync(offset, data);
             replica.Post(new ContinuationInput(_ => OnPartRead(sending, data.AsMemory(0, read)), evenIfStopped: true));
         }
-#pragma warning disable CA1031 // Whatever went wrong, the follower's turn must end: another attempt follows.
+#pragma warning disable CA1031 // Any failure must end this transfer, so that another attempt can follow.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -143,7 +145,7 @@ internal sealed class SnapshotSender(Replica replica)
         SendPart(sending);
     }
 
-    /// <summary>Sends the outstanding part, unless the node has sent enough for now: then a later tick does.</summary>
+    /// <summary>Sends the outstanding chunk. If the node has reached its rate limit, a later tick sends it.</summary>
     private void SendPart(SnapshotSending sending)
     {
         if (!replica.Host.SnapshotPace.TryTake(sending.Outstanding!.Data.Length, replica.Now))

@@ -28,7 +28,7 @@ internal sealed class SnapshotSending(ReplicaId to, Term term, SnapshotFile file
     /// <summary>When the follower last acknowledged something new.</summary>
     public TimeSpan ProgressAt { get; set; }
 
-    /// <summary>Closes the file once no read is under way.</summary>
+    /// <summary>Whether the transfer has ended. The file is closed once no read is under way.</summary>
     public bool IsEnded { get; set; }
 
     public bool IsReading { get; set; }

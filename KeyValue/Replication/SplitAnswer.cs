@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What became of a request to split a group; see <see cref="Replica.SplitAsync"/>.</summary>
+/// <summary>The outcome of a request to split a group; see <see cref="Replica.SplitAsync"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SplitStatus
 {

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A request to split the group. It checks the split, proposes it and answers with the outcome.</summary>
-/// <param name="askedKey">Null: split at the middle of the group's bytes.</param>
-/// <param name="rangeVersion">The range version that the group must have; null: any.</param>
+/// <param name="askedKey">The split key, or null to split the group into halves of about equal size.</param>
+/// <param name="rangeVersion">The range version that the group must have; null for any.</param>
 internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVersion) : AskedInput<SplitAnswer>
 {
     public override void Apply(Replica replica)

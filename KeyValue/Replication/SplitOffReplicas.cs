@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SplitOffReplicas(Replica replica)
 {
-    // Started here; each until it no longer needs this replica's log.
+    // The replicas started here that may still need this replica's log.
     private readonly List<(GroupId Group, ReplicaId Id)> _started = [];
     private readonly List<GroupStateSnapshot> _toStart = [];
 

@@ -16,7 +16,7 @@ internal sealed class StorageWatch(Replica replica)
     // The newest reply to each leader. It makes earlier replies unnecessary.
     private readonly List<OutboundMessage> _replies = [];
 
-    // The newest round that this leader has not confirmed itself; 0: none.
+    // The newest round that this leader has not confirmed itself; 0 if there is none.
     private ulong _round;
     private bool _isAsking;
 

@@ -1,7 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What the replicas of one node have done since it started. Each adds once a turn; any thread may
-/// read.</summary>
+/// <summary>
+/// Counts the work of a node's replicas since the node started. Each replica adds to it once per turn. Any thread may
+/// read it.
+/// </summary>
 internal sealed class StoreCounters
 {
     private readonly long[] _values = new long[Enum.GetValues<StoreCount>().Length];
@@ -14,7 +16,7 @@ internal sealed class StoreCounters
     }
 }
 
-/// <summary>What is counted.</summary>
+/// <summary>The kinds of work that are counted.</summary>
 internal enum StoreCount
 {
     ProposedBatches,

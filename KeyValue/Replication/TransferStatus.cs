@@ -2,8 +2,9 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What became of a request to hand over leadership; see
-/// <see cref="Replica.TransferLeadershipAsync"/>.</summary>
+/// <summary>
+/// The outcome of a request to hand over leadership; see <see cref="Replica.TransferLeadershipAsync"/>.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransferStatus
 {

@@ -59,7 +59,7 @@ internal sealed class WaitingReads(Replica replica)
         _forApply.RemoveRange(kept, _forApply.Count - kept);
     }
 
-    /// <summary>The replica has stopped: nobody here can serve them.</summary>
+    /// <summary>Answers all waiting reads with Unavailable, because the replica has stopped.</summary>
     public void Abandon()
     {
         foreach (RequestInput request in _forIndex.Values.SelectMany(requests => requests)) AnswerUnavailable(request);

@@ -5,7 +5,10 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Holds a leader's new writes back until a backup has reached all other leaders. Belongs to the replica's turn.
 /// </summary>
-/// <remarks>Only the writers' pause rests on the clock. If the time runs out, the next write spoils the hold.</remarks>
+/// <remarks>
+/// The clock only limits how long writers wait; correctness does not depend on it. If the time runs out, the next write
+/// makes the hold invalid.
+/// </remarks>
 internal sealed class WriteHold(Replica replica)
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(60);
@@ -30,8 +33,8 @@ internal sealed class WriteHold(Replica replica)
     }
 
     /// <summary>
-    /// Proposes to pin the image ahead of the held writes, and releases them. Returns false if the hold was spoiled.
-    /// The entry commits only if no other leader has committed an entry before it.
+    /// Proposes to pin the image ahead of the held writes, and releases them. Returns false if the hold is no longer
+    /// valid. The entry commits only if no other leader has committed an entry before it.
     /// </summary>
     public bool End(ulong image)
     {
