@@ -9,7 +9,8 @@ public static class Attempt
     /// <summary>The reply, or <see cref="GroupReplyStatus.Unknown"/> if there is none within
     /// <paramref name="limit"/>.</summary>
     /// <remarks>
-    /// Not <c>WaitAsync</c> or <c>WhenAny</c>: those hop over the thread pool, whatever scheduler the caller is on.
+    /// This avoids <c>WaitAsync</c> and <c>WhenAny</c>, because they continue through the thread pool, whatever
+    /// scheduler the caller is on.
     /// </remarks>
     public static Task<GroupReply> WithinAsync(Task<GroupReply> execution, TimeSpan limit, TimeProvider time) =>
         WithinAsync(execution, GroupReply.Of(GroupReplyStatus.Unknown), limit, time);

@@ -75,7 +75,10 @@ public sealed class GroupComparison
         return buffer.ToArray();
     }
 
-    /// <summary>A fresh copy may have its source's damage, so the two have only one vote.</summary>
+    /// <summary>
+    /// A voter's digest, or null if it does not count. A fresh copy may share its source's damage, so the two count as
+    /// one vote if they agree.
+    /// </summary>
     private ulong? VoteOf(ReplicaPlacement voter) => _digests.TryGetValue(voter.Id, out var known)
         && (known.Source.IsNone || DigestOf(known.Source) != known.Digest) ? known.Digest : null;
 }

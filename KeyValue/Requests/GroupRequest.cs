@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a batch asks of a group.</summary>
+/// <summary>The kind of request that a batch makes of a group.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RequestKind : byte
 {
@@ -16,7 +16,7 @@ public enum RequestKind : byte
     /// <summary>A read batch under the leader's lease, or after a round if there is none.</summary>
     LeaseRead = 2,
 
-    /// <summary>A read batch on whatever the replica asked has applied.</summary>
+    /// <summary>A read batch, served from whatever the receiving replica has applied.</summary>
     StaleRead = 3,
 
     /// <summary>An <see cref="AdministrationRequest"/>, to the meta group; its leader's controller answers.</summary>
@@ -33,8 +33,10 @@ public enum RequestKind : byte
 }
 
 /// <summary>A batch for one group.</summary>
-/// <param name="Batch">What <see cref="CommandBatchWriter"/>, <see cref="ReadBatchWriter"/> or
-/// <see cref="AdministrationCodec"/> wrote. Never changed after it was sent.</param>
+/// <param name="Batch">
+/// The output of <see cref="CommandBatchWriter"/>, <see cref="ReadBatchWriter"/> or <see cref="AdministrationCodec"/>.
+/// Never changed after it was sent.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
 {
@@ -42,22 +44,24 @@ public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte
     public bool MayShareMessage { get; init; }
 }
 
-/// <summary>What became of a <see cref="GroupRequest"/> as a whole.</summary>
+/// <summary>The outcome of a <see cref="GroupRequest"/> as a whole.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum GroupReplyStatus : byte
 {
     /// <summary>Every command or read has its own answer.</summary>
     Answered = 0,
 
-    /// <summary>Not proposed: the replica does not lead; it may name who does.</summary>
+    /// <summary>Not proposed: the replica does not lead; it may name the leader.</summary>
     NotLeader = 1,
 
     /// <summary>Not proposed: a bound is reached, or, with a <see cref="GroupReply.Reason"/>, the replica's disk hangs
     /// and another one may lead.</summary>
     Busy = 2,
 
-    /// <summary>Proposed, or perhaps proposed, and no answer will come: it may or may not be applied. Reads: simply ask
-    /// again.</summary>
+    /// <summary>
+    /// The batch may have been proposed, and no answer will come. It may or may not be applied. A read can simply be
+    /// repeated.
+    /// </summary>
     Unknown = 3,
 
     /// <summary>Not proposed: no such replica there, or it is stopped.</summary>

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a backup must know of a group's image before it reads the rows.</summary>
+/// <summary>The facts about a group's image that a backup needs before it reads the rows.</summary>
 /// <param name="Prepared">The transactions with a prepared part in the image.</param>
 /// <param name="Committed">The transactions with a commit record in the image.</param>
 internal sealed record ImageSummary(

@@ -2,7 +2,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a <see cref="MaintenanceRequest"/> asks; <c>docs/backup.md</c> explains the steps.</summary>
+/// <summary>
+/// The step that a <see cref="MaintenanceRequest"/> asks for; <c>docs/backup.md</c> explains the steps.
+/// </summary>
 internal enum MaintenanceStep : byte
 {
     /// <summary>Only the leader answers, with the group's descriptor.</summary>
@@ -17,7 +19,7 @@ internal enum MaintenanceStep : byte
     /// <summary>Answered by an <see cref="ImageSummary"/>.</summary>
     Describe = 4,
 
-    /// <summary>Answered by the next rows of an image; by none at its end.</summary>
+    /// <summary>Answered with the next rows of an image, or with no rows at its end.</summary>
     Read = 5,
 
     Keep = 6,

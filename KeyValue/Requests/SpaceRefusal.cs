@@ -31,8 +31,9 @@ internal static class SpaceRefusal
         return reply with { Answers = all.ToArray(), Reason = reason };
     }
 
-    /// <summary>Whether a well-formed operation brings a value. The steps that finish a transaction bring
-    /// none.</summary>
+    /// <summary>
+    /// Whether a well-formed operation carries a value to store. The steps that finish a transaction carry none.
+    /// </summary>
     public static bool StoresValue(ReadOnlySpan<byte> bytes, StoreLimits limits)
     {
         ParsedOperation operation = ParsedOperation.Parse(bytes, limits, out _);
