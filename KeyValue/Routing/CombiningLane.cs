@@ -40,7 +40,8 @@ internal sealed class CombiningLane(
         while (TakeBatch())
         {
             GroupReply reply = await target.ExecuteAsync(group, new GroupRequest(kind, Combine()));
-            // Nothing was proposed, perhaps because of one caller alone; the others should not wait for that one.
+            // Nothing was proposed, perhaps because of a single caller. Send each batch separately, so that this caller
+            // does not hold up the others.
             if (reply is { Status: GroupReplyStatus.Busy, Reason: null } && _batch.Count > 1)
             {
                 foreach (Part part in _batch)
@@ -97,7 +98,7 @@ internal sealed class CombiningLane(
         bool complete = answers.Count == _batch.Sum(static p => p.Count);
         foreach (Part part in _batch)
         {
-            // An answer that does not fit the question says nothing about what happened.
+            // If the number of answers is wrong, the outcome is unknown.
             part.SetResult(complete
                 ? reply with { Answers = answers.TakeSlice(part.Count) }
                 : GroupReply.Of(GroupReplyStatus.Unknown));

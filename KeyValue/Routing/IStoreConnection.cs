@@ -7,19 +7,19 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStoreConnection
 {
-    /// <summary>Whether a batch travels in messages between processes, and so costs much beside what is in it.</summary>
+    /// <summary>Whether batches travel between processes, so that each has a high fixed cost.</summary>
     bool IsRemote => false;
 
     /// <summary>The groups and limits of the cluster; null if nobody answered in time.</summary>
     ValueTask<StoreRoutes?> GetRoutesAsync();
 
     /// <summary>
-    /// One attempt to have a batch executed. Ends within the connection's attempt timeout and never throws: what could
-    /// not be found out is <see cref="GroupReplyStatus.Unknown"/>.
+    /// One attempt to have a batch executed. Ends within the connection's attempt timeout and never throws. An outcome
+    /// that cannot be determined is reported as <see cref="GroupReplyStatus.Unknown"/>.
     /// </summary>
     Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request);
 }
 
-/// <summary>What a client needs to know about the cluster.</summary>
+/// <summary>The cluster's ranges and limits, as a client needs them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits);

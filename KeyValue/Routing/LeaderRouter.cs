@@ -31,15 +31,15 @@ public sealed class LeaderRouter
         }
     }
 
-    /// <summary>The node to ask next; null if nobody has told of the group.</summary>
+    /// <summary>The node to ask next; null if the group is unknown.</summary>
     public NodeName? Pick(GroupId group)
     {
         lock (_lock) return _guesses.TryGetValue(group, out Guess? guess) ? guess.Nodes[guess.Current] : null;
     }
 
     /// <summary>
-    /// Takes note of how a node answered: a hint is followed, a refusal or failure without one moves on to the next
-    /// replica. One that is merely busy is asked again, one that says why it cannot serve is not.
+    /// Updates the guess from a node's reply. A leader hint is followed. After a refusal or failure without a hint, the
+    /// next replica is tried. A busy node is asked again, unless it gave a reason why it cannot serve.
     /// </summary>
     public void Learn(GroupId group, NodeName asked, in GroupReply reply)
     {
@@ -54,7 +54,7 @@ public sealed class LeaderRouter
         }
     }
 
-    /// <param name="hinted">A node that the configuration does not name, and others do.</param>
+    /// <param name="hinted">A node that a reply named as leader, but that is not in the known configuration.</param>
     private sealed class Guess(NodeName[] nodes, int current, ulong configVersion, NodeName? hinted = null)
     {
         public NodeName[] Nodes { get; } = hinted is { } node ? [.. nodes, node] : nodes;
@@ -63,7 +63,9 @@ public sealed class LeaderRouter
 
         public int Current { get; set; } = current;
 
-        /// <summary>A node that is news comes instead of the one that was news before.</summary>
+        /// <summary>
+        /// Returns a guess that points to this leader. It drops any earlier hinted node from outside the configuration.
+        /// </summary>
         public Guess At(NodeName leader)
         {
             int known = Array.IndexOf(nodes, leader);

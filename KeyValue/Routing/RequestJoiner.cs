@@ -10,10 +10,10 @@ public sealed record RequestJoinerOptions
     /// <summary>Bytes of batches combined into one; a larger batch travels alone. Default 256 KiB.</summary>
     public int MaxJoinedBytes { get; init; } = 256 << 10;
 
-    /// <summary>Bytes that may wait per group and kind; what comes beyond is answered Busy. Default 8 MiB.</summary>
+    /// <summary>Bytes that may wait per group and kind; further batches are answered Busy. Default 8 MiB.</summary>
     public int MaxWaitingBytes { get; init; } = 8 << 20;
 
-    /// <summary>Batches that may wait per group and kind; what comes beyond is answered Busy. Default 10,000.</summary>
+    /// <summary>Batches that may wait per group and kind; further batches are answered Busy. Default 10,000.</summary>
     public int MaxWaitingBatches { get; init; } = 10_000;
 }
 

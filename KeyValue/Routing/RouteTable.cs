@@ -2,8 +2,10 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What one connection knows of where groups are and who leads them; it learns and forgets nothing newer. Any
-/// thread may call it.</summary>
+/// <summary>
+/// One connection's knowledge of the groups' locations and leaders. Older information never replaces newer. Any thread
+/// may call it.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RouteTable
 {
@@ -20,7 +22,7 @@ public sealed class RouteTable
 
     public LeaderRouter Leaders { get; }
 
-    /// <summary>Takes over what a node knows better.</summary>
+    /// <summary>Adopts any newer routes that a node knows.</summary>
     public void Update(StoreNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -29,7 +31,7 @@ public sealed class RouteTable
         if (node.KnownMetaGroup is { } meta) Leaders.Update(meta);
     }
 
-    /// <summary>Takes over what a map knows better.</summary>
+    /// <summary>Adopts the newer parts of a map.</summary>
     public void Update(RangeMap news)
     {
         lock (_lock)
