@@ -30,13 +30,15 @@ internal sealed class SpaceBudget
 
     public long ReserveBytes { get; }
 
-    /// <summary>What writes may still use; negative if they must be refused.</summary>
+    /// <summary>The space that writes may still use; negative if they must be refused.</summary>
     public long RoomBytes => FreeBytes - ReserveBytes;
 
     /// <summary>Whether the snapshots of all replicas would not fit at the same time.</summary>
     public bool IsTight { get; }
 
-    /// <summary>For deletes, and for the writes that are accepted before the leaders hear of a shortage.</summary>
+    /// <summary>
+    /// Extra space for deletes, and for the writes that are accepted before the leaders hear of a shortage.
+    /// </summary>
     private long MarginBytes => Math.Min(MostMarginBytes, _space.TotalBytes / 10);
 
     /// <summary>Whether a replica should take a snapshot now, and the log would have room beside it.</summary>

@@ -21,7 +21,9 @@ internal enum SpaceState : byte
 /// <summary>The nodes that are short of space, as they have told this one. Thread-safe.</summary>
 internal sealed class SpaceShortages
 {
-    /// <summary>A node that stops repeating its shortage is down, and must not hold up its groups.</summary>
+    /// <summary>
+    /// How long a reported shortage counts. A node that stops repeating it is down, and must not block its groups.
+    /// </summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
