@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What applying an entry did, beside the answers and the changed rows.</summary>
+/// <summary>The effects of applying an entry, other than the answers and the changed rows.</summary>
 /// <param name="Commands">How many commands the entry had.</param>
 /// <param name="SplitOff">If the entry split the group: the state with which the new group begins.</param>
 /// <param name="MergeStep">
@@ -11,16 +11,17 @@ internal readonly record struct EntryEffects(
 
 /// <summary>A row that an entry changed.</summary>
 /// <param name="Key">The key. Neither it nor the value ever changes.</param>
-/// <param name="Value">Null: the row is gone.</param>
-/// <param name="Version">All rows that one command changed have the same. 0 in a group that does not count versions
-/// yet.</param>
+/// <param name="Value">Null if the row was removed.</param>
+/// <param name="Version">
+/// The version shared by all rows that one command changed. It is 0 in a group that does not count versions yet.
+/// </param>
 /// <param name="RowVersion">The version that the row got. It is lower if the write was prepared earlier.</param>
 internal readonly record struct RowChange(
     ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, ulong Version, ulong RowVersion);
 
 /// <summary>
-/// Gathers the rows that an entry changes, in order. Only a state that somebody watches is given one, so that the
-/// others pay nothing for it.
+/// Gathers the rows that an entry changes, in order. It is used only for watched groups, so other groups pay nothing
+/// for it.
 /// </summary>
 internal sealed class RowChanges
 {

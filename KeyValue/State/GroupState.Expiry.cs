@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// index.</content>
 public sealed partial class GroupState
 {
-    /// <summary>A read waits rather than serve a row that should have been gone for so long.</summary>
+    /// <summary>A read waits instead of returning a row whose deadline passed at least this long ago.</summary>
     private const int LatestMilliseconds = 750;
 
     private readonly List<byte[]> _due = [];
@@ -28,7 +28,7 @@ public sealed partial class GroupState
     /// <summary>Sets <see cref="GroupTime.PresentMilliseconds"/> for the reads that follow.</summary>
     internal void NotePresent(long milliseconds) => _time.PresentMilliseconds = milliseconds;
 
-    /// <summary>Whether an entry that removes the rows due at a time would find one.</summary>
+    /// <summary>Whether any row is due at the given time and can be removed.</summary>
     internal bool HasRemovable(long timeMilliseconds)
     {
         if (NextDeadlineMilliseconds > timeMilliseconds) return false;
@@ -69,7 +69,7 @@ public sealed partial class GroupState
     private static long DeadlineAfter(long startMilliseconds, long milliseconds) =>
         Math.Max(1, Math.Min(startMilliseconds, long.MaxValue - 1 - milliseconds) + milliseconds);
 
-    /// <summary>How much longer a row lives, as <see cref="FoundVersion.Detail"/> says it.</summary>
+    /// <summary>A row's remaining time to live, encoded for <see cref="FoundVersion.Detail"/>.</summary>
     private long DetailOf(RowMark mark) =>
         mark.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(mark.DeadlineMilliseconds);
 

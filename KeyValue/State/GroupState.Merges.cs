@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// Taking over all that a neighbour has, or giving it away. Whether that happens, the target's log alone decides:
-/// taking over and abandoning are entries of it, and whichever comes first rules out the other.
+/// Applies the steps of a merge, in its source and its target. Only the target's log decides the outcome.
+/// Taking over and abandoning are both entries in that log, and whichever comes first rules out the other.
 /// </content>
 public sealed partial class GroupState
 {
@@ -146,7 +146,7 @@ public sealed partial class GroupState
         if (WhyNotAbsorb(chunk) is { } why) return why;
         IncomingMerge incoming = Merges.Incoming
             ?? new IncomingMerge(absorb.Merge, source, absorb.TotalBytes, absorb.Checksum, []);
-        // It is here already.
+        // Ignore a duplicate chunk.
         if (chunk.OffsetBytes < incoming.NextOffsetBytes) return null;
         Merges = Merges with { Incoming = incoming.With(absorb.Value) };
         Decoder.CatchUp(Merges.Incoming);

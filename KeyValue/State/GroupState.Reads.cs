@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupState
 {
     /// <summary>
-    /// Answers a batch of reads, one answer each, or a single <see cref="AnswerStatus.Malformed"/> if the bytes are no
-    /// batch. Once the answers take <see cref="StoreLimits.MaxBatchBytes"/>, the rest is answered by
+    /// Answers a batch of reads, one answer each, or a single <see cref="AnswerStatus.Malformed"/> if the bytes are not
+    /// a batch. Once the answers take <see cref="StoreLimits.MaxBatchBytes"/>, the rest is answered by
     /// <see cref="AnswerStatus.Busy"/>.
     /// </summary>
     public void Read(ReadOnlySpan<byte> readBatch, AnswerBatchWriter answers) =>
@@ -53,7 +53,7 @@ public sealed partial class GroupState
 
     private void GetRow(ColumnFamily family, ReadOnlySpan<byte> key, AnswerBatchWriter answers)
     {
-        // The cluster knows versions, so the group is about to count them.
+        // The cluster supports versions, so this group is about to reach that level too.
         if (Level.Number < FeatureLevel.Versions) answers.Add(AnswerStatus.Busy);
         else if (!_families[(int)family].TryGet(key, out byte[]? value, out RowMark mark))
             answers.Add(AnswerStatus.NotFound);

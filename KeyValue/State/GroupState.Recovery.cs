@@ -5,17 +5,21 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Going on from a copy that may lack the end of its group's history.</content>
 public sealed partial class GroupState
 {
-    /// <summary>More sessions than the lost entries can have opened.</summary>
+    /// <summary>
+    /// A recovery skips this many session numbers. The lost entries cannot have opened that many sessions.
+    /// </summary>
     private const uint SkippedSessions = 1 << 24;
 
     /// <summary>
     /// Turns this state into the first one of a recovered group. Every counter jumps over the numbers that the lost
     /// entries may have handed out.
     /// </summary>
-    /// <param name="group">Its range lies within this state's; all other rows are dropped.</param>
+    /// <param name="group">
+    /// The recovered group. Its range lies within this state's range, and rows outside it are dropped.
+    /// </param>
     /// <param name="last">The entry that the new state stands for. Its term also becomes the transactions' epoch, so
     /// no transaction from before can commit here any more.</param>
-    /// <param name="lastVersion">Versions go on above it.</param>
+    /// <param name="lastVersion">Later writes get higher versions than this.</param>
     internal void Recover(GroupDescriptor group, EntryId last, long lastVersion)
     {
         for (int i = 0; i < _families.Length; i++)

@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupState
 {
     /// <summary>
-    /// A state that goes on from a snapshot, which stays as it is: the two share what neither changes. Takes time for
-    /// one reference per session.
+    /// Creates a state from a snapshot without changing the snapshot. The two share all unchanged data. Costs one
+    /// reference per session.
     /// </summary>
     internal static GroupState From(GroupStateSnapshot snapshot, FaultPoints faults)
     {

@@ -54,7 +54,10 @@ public sealed partial class GroupState
         return true;
     }
 
-    /// <summary>A row that is due is not locked anew: a stream of prepares would keep it alive.</summary>
+    /// <summary>
+    /// Whether a key is unavailable to a transaction. A prepare may not lock a row that is due to expire, because a
+    /// stream of prepares would keep the row alive.
+    /// </summary>
     private bool IsLocked(OperationKind kind, in ParsedOperation part, bool isWrite) => kind == OperationKind.Prepare
         ? Transactions.Locks.BlocksPrepare(part.Family, part.Key, isWrite)
             || IsDue(part.Family, part.Key, GroupTimeMilliseconds)

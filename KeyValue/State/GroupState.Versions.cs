@@ -10,7 +10,7 @@ public sealed partial class GroupState
 
     /// <summary>
     /// Invariant: no row ever had a higher version, in this group or in one that had its keys before. 0 while the group
-    /// does not count.
+    /// does not count versions.
     /// </summary>
     private ulong _lastVersion;
 
@@ -35,7 +35,7 @@ public sealed partial class GroupState
         if (Merges.Frozen is null) Raise(level, 0);
     }
 
-    /// <param name="lastVersion">Versions go on above it.</param>
+    /// <param name="lastVersion">Later writes get higher versions than this.</param>
     private void Raise(FeatureLevel level, ulong lastVersion)
     {
         if (level.Number > Level.Number) Level = level;

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>What each operation does to the keys. Everything is checked before anything is changed.</content>
+/// <content>Applies each operation to the keys. Everything is checked before anything is changed.</content>
 public sealed partial class GroupState
 {
     private Outcome Write(ReadOnlySpan<byte> bytes)

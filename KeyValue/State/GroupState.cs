@@ -83,7 +83,7 @@ public sealed partial class GroupState
         }
     }
 
-    /// <summary>About how long a snapshot would be, if every row had a deadline.</summary>
+    /// <summary>The estimated size of a snapshot if every row had a deadline.</summary>
     internal long SnapshotBytes
     {
         get
@@ -96,9 +96,10 @@ public sealed partial class GroupState
     }
 
     /// <summary>Applies the next entry.</summary>
-    /// <param name="answers">Gets one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the
-    /// payload is no batch; other kinds of entries have none. Null where nobody waits for them, as on a
-    /// follower.</param>
+    /// <param name="answers">
+    /// Gets one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the payload is not a batch;
+    /// other kinds of entries have none. Null where nobody waits for them, as on a follower.
+    /// </param>
     /// <returns>If the entry split the group: the state with which the new group begins. Else null.</returns>
     /// <exception cref="InvariantViolationException">
     /// This is not the next entry, or this program is too old for it; nothing was applied.
@@ -107,8 +108,8 @@ public sealed partial class GroupState
         Apply(entry, answers, changes: null).SplitOff;
 
     /// <inheritdoc cref="Apply(in LogEntry, AnswerBatchWriter)"/>
-    /// <param name="changes">Gets the rows that the entry changes; null: nobody wants to know.</param>
-    /// <returns>What it did.</returns>
+    /// <param name="changes">Receives the rows that the entry changes; null if they are not needed.</param>
+    /// <returns>The entry's effects.</returns>
     internal EntryEffects Apply(in LogEntry entry, AnswerBatchWriter? answers, RowChanges? changes)
     {
         Invariant.Require(entry.Index == LastApplied.Index.Next() && entry.Term >= LastApplied.Term,

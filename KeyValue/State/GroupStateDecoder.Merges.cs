@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Where the group is in its merges.</content>
+/// <content>Decodes the group's merge state.</content>
 public sealed partial class GroupStateDecoder
 {
     private uint _partsLeft;

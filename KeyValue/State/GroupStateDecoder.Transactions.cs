@@ -27,7 +27,7 @@ public sealed partial class GroupStateDecoder
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> content)) return false;
         GroupState state = _state!.State;
         OpenTransaction open =
-            OpenTransaction.Read(content, _limits) ?? throw Malformed("a transaction makes no sense");
+            OpenTransaction.Read(content, _limits) ?? throw Malformed("a transaction is invalid");
         if (!ReferenceEquals(open, open.Within(state.Descriptor, _limits)))
             throw Malformed($"transaction {open.Id} has a key outside of its range");
         if (open is PreparedPart part && part.Version > _state.LastVersion)

@@ -93,7 +93,8 @@ public sealed partial class GroupStateDecoder
         count = 0;
         if (bytes.Length < SnapshotFormat.PreambleBytes) return false;
         var reader = new ByteReader(bytes);
-        if (!reader.TryUInt32(out uint magic) || magic != SnapshotFormat.Magic) throw Malformed("it begins wrongly");
+        if (!reader.TryUInt32(out uint magic) || magic != SnapshotFormat.Magic)
+            throw Malformed("its start marker is wrong");
         reader.TryUInt32(out uint version);
         _format = SnapshotFormat.Of(version);
         reader.TryUInt32(out uint length);
@@ -167,7 +168,7 @@ public sealed partial class GroupStateDecoder
         reader.TryUInt32(out uint usedBy);
         reader.TryUInt32(out _keptLeft);
         var session = new SessionId(id);
-        // Those of other groups came with a split or a merge.
+        // Sessions opened by other groups came here through a split or a merge.
         bool isAssigned = session.Number > 0
             && (session.Group != _state!.State.Descriptor.Group || session.Number < _state.NextSession);
         if (id <= _lastSession || !isAssigned || first == 0 || timeout == 0
@@ -278,7 +279,8 @@ public sealed partial class GroupStateDecoder
         count = SnapshotFormat.EndBytes;
         if (bytes.Length < count) return false;
         var reader = new ByteReader(bytes);
-        if (!reader.TryUInt32(out uint magic) || magic != SnapshotFormat.EndMagic) throw Malformed("it ends wrongly");
+        if (!reader.TryUInt32(out uint magic) || magic != SnapshotFormat.EndMagic)
+            throw Malformed("its end marker is wrong");
         _part = Part.Done;
         return true;
     }

@@ -35,7 +35,7 @@ public sealed class GroupStateEncoder
     }
 
     /// <summary>Writes the next bytes, filling the whole buffer unless the content ends.</summary>
-    /// <returns>The bytes written; 0: there are no more.</returns>
+    /// <returns>The number of bytes written; 0 at the end of the content.</returns>
     public int Fill(Span<byte> buffer)
     {
         int filled = 0;

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The keys that prepared parts have locked. A condition keeps writers out; a write keeps readers out, too. This is
-/// only an index: between two entries it follows from the parts alone.
+/// The keys that prepared parts have locked. A condition blocks writers, and a write also blocks readers. This is only
+/// an index: between entries, it can be rebuilt from the parts alone.
 /// </summary>
 /// <remarks>
 /// A prepare gets only keys that were free when its entry began. Otherwise busy clients could hand a lock on without a
@@ -15,7 +15,8 @@ internal sealed class KeyLocks
     // By column family; null until the first lock. The keys are bytes of prepared parts, which never change.
     private Dictionary<ReadOnlyMemory<byte>, Holders>[]? _families;
 
-    // The keys with writers, in order. Only scans need that, so it is kept from a scan until no lock is left.
+    // The write-locked keys, in order. Only scans need this, so the first scan builds it. It is dropped when no lock is
+    // left.
     private OrderedMap[]? _written;
     private readonly List<(ColumnFamily Family, ReadOnlyMemory<byte> Key)> _released = [];
     private long _entry;

@@ -57,7 +57,7 @@ public sealed class IncomingMerge
 
     public MergeId Merge { get; }
 
-    /// <summary>Its group, range and range version; no members.</summary>
+    /// <summary>The source's id, range and range version, without its members.</summary>
     public GroupDescriptor Source { get; }
 
     public long TotalBytes { get; }

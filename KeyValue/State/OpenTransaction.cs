@@ -1,7 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What a group keeps of a transaction over several groups until it is finished. Never changes, so snapshots
-/// share it.</summary>
+/// <summary>
+/// A group's record of an unfinished transaction over several groups. Never changes, so snapshots share it.
+/// </summary>
 internal abstract record OpenTransaction(TransactionId Id)
 {
     /// <summary>The bytes that <see cref="Write"/> adds.</summary>
@@ -23,7 +24,9 @@ internal abstract record OpenTransaction(TransactionId Id)
     /// <summary>Writes it into a snapshot.</summary>
     public abstract void Write(ByteBuffer buffer);
 
-    /// <summary>The share that belongs to a group: this very object if all does, null if nothing does.</summary>
+    /// <summary>
+    /// The share that belongs to a group. Returns this instance if all of it belongs there, and null if none does.
+    /// </summary>
     public abstract OpenTransaction? Within(GroupDescriptor group, StoreLimits limits);
 }
 

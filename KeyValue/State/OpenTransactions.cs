@@ -8,8 +8,8 @@ internal sealed class OpenTransactions
     private readonly Dictionary<TransactionId, CommitRecord> _commits = [];
 
     /// <summary>
-    /// Transactions of a lower epoch can no longer commit here. Raising it is how a group says "no" for ever without
-    /// keeping a record. Invariant: it never falls for any key, whatever group owns the key.
+    /// Transactions of a lower epoch can no longer commit here. By raising the epoch, a group aborts a transaction for
+    /// good without keeping a record of it. Invariant: it never falls for any key, whatever group owns the key.
     /// </summary>
     public long Epoch { get; private set; }
 
@@ -78,7 +78,7 @@ internal sealed record TransactionsSnapshot(long Epoch, OpenTransaction[] All)
     public TransactionsSnapshot Within(GroupDescriptor group, StoreLimits limits) =>
         this with { All = [.. All.Select(open => open.Within(group, limits)).OfType<OpenTransaction>()] };
 
-    /// <summary>The same in the time of another group.</summary>
+    /// <summary>A copy with its times shifted to another group's time.</summary>
     public TransactionsSnapshot Shift(long milliseconds) => this with
     {
         All = Array.ConvertAll(All, open => open is PreparedPart part

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>What applying a write led to, before it is written as an answer.</summary>
+/// <summary>The result of applying a write, before it is encoded as an answer.</summary>
 /// <param name="Value">For a mismatch, a copy of the value found; else null.</param>
 /// <param name="Version">The version in a transaction's answer.</param>
 internal readonly record struct Outcome(AnswerStatus Status, byte[]? Value = null, FoundVersion Version = default)

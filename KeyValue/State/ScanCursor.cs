@@ -16,7 +16,7 @@ internal static class ScanCursor
     public static bool Move(this OrderedMapCursor cursor, in ReadBatchReader scan) =>
         (scan.IsReverse ? cursor.MovePrevious() : cursor.MoveNext()) && IsWithin(in scan, cursor.Key);
 
-    /// <summary>Whether the scan has come to a key or passed it. It never reaches null.</summary>
+    /// <summary>Whether the scan has come to a key or passed it. False if the key is null.</summary>
     public static bool HasReached(this OrderedMapCursor cursor, in ReadBatchReader scan, byte[]? key) =>
         key is not null && cursor.Key.AsSpan().SequenceCompareTo(key) is var order
         && (scan.IsReverse ? order <= 0 : order >= 0);

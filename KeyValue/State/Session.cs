@@ -10,14 +10,16 @@ internal sealed class Session
     private const int OverheadBytes = 160;
     private const int LeastSlots = 16;
 
-    /// <summary>Ring of kept answers: the status of sequence number n is at n modulo the length, a power of two; 0:
-    /// none.</summary>
+    /// <summary>
+    /// A ring of the kept answers' statuses. Sequence number n is at index n modulo the length, which is a power of
+    /// two. 0 marks an empty slot.
+    /// </summary>
     private byte[] _statuses;
 
-    /// <summary>Beside <see cref="_statuses"/>: the values of mismatches; null while there is none.</summary>
+    /// <summary>Parallel to <see cref="_statuses"/>: the values of mismatches; null while there is none.</summary>
     private byte[]?[]? _values;
 
-    /// <summary>Beside <see cref="_statuses"/>: the versions of transactions; null while there was none.</summary>
+    /// <summary>Parallel to <see cref="_statuses"/>: the versions of transactions; null while there was none.</summary>
     private FoundVersion[]? _versions;
 
     public Session(ulong id, long timeoutMilliseconds, long lastUsedMilliseconds, long stamp)

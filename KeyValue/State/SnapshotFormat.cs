@@ -46,7 +46,7 @@ internal sealed record SnapshotFormat(uint Version)
     public const int TransactionsBytes = 12;
     public const int EndBytes = 4;
 
-    /// <summary>In the length of a value: the row has a deadline.</summary>
+    /// <summary>This bit is set in a value's length if the row has a deadline.</summary>
     public const uint HasDeadline = 1U << 31;
 
     private static readonly SnapshotFormat WithoutVersions = new(3);
