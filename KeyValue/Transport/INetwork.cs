@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Carries frames between nodes: the seam behind which sockets and grain calls live.</summary>
+/// <summary>Carries frames between nodes. Implementations hide the sockets or grain calls.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INetwork
 {

@@ -19,7 +19,7 @@ internal sealed class PeerLinks(
     private volatile bool _hasUnsent;
     private bool _flushIsScheduled;
 
-    /// <summary>Links to exactly the nodes of a directory; those to nodes that stay are kept.</summary>
+    /// <summary>Updates the links to match a directory. Links to nodes that remain are kept.</summary>
     public void Update(NodeDirectory nodes) =>
         _peers = new Peers(_peers.ByName, nodes, cluster, self, network, logger);
 
@@ -34,7 +34,9 @@ internal sealed class PeerLinks(
         _hasUnsent = true;
     }
 
-    /// <summary>Sends the messages after the turns that wait already, so that theirs share the frames.</summary>
+    /// <summary>
+    /// Sends the messages after the turns that are already queued, so that those turns' messages share the same frames.
+    /// </summary>
     public void FlushSoon(TaskScheduler scheduler)
     {
         if (!_hasUnsent || Interlocked.Exchange(ref _flushIsScheduled, true)) return;
