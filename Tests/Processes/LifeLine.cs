@@ -6,8 +6,8 @@ namespace Orleans.Raft.Processes
     public static class LifeLine
     {
         /// <summary>
-        /// Makes a .NET child hold on to its standard input, which must stay open here and unused there: the runtime
-        /// loads this assembly as a startup hook, which ends the child when the input does.
+        /// Makes a .NET child end when its standard input closes. The runtime loads this assembly as a startup hook
+        /// that watches the input. The parent must keep the input open, and the child must not read it.
         /// </summary>
         public static void Tie(ProcessStartInfo start)
         {
@@ -17,7 +17,7 @@ namespace Orleans.Raft.Processes
     }
 }
 
-/// <summary>What the runtime runs in a child before its own entry point; the names are its convention.</summary>
+/// <summary>Runs in a child before its entry point. The runtime requires these names.</summary>
 #pragma warning disable CA1050 // A startup hook has no namespace.
 internal static class StartupHook
 #pragma warning restore CA1050

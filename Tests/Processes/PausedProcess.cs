@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Orleans.Raft.Processes;
 
 /// <summary>
-/// A process stopped by SIGSTOP. Disposing continues it; so does the end of this process, however it ends: a stopped
-/// child could not see that its life line is gone, so a shell beside it sees that.
+/// A process stopped by SIGSTOP. It continues when this object is disposed or this process ends, however it ends. A
+/// stopped child cannot notice that its parent is gone, so a separate shell watches for that.
 /// </summary>
 public sealed class PausedProcess : IDisposable
 {

@@ -21,7 +21,7 @@ public static class Ports
             try
             {
                 reservation.Bind(endpoint);
-                // It does not listen: a child process that starts just now would keep the port busy for a moment.
+                // The probe does not listen, or a child that starts just now would keep the port busy for a moment.
                 using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 probe.Bind(endpoint);
                 s_reservations.Add(reservation);

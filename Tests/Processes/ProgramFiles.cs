@@ -16,8 +16,10 @@ public static class ProgramFiles
         }
     }
 
-    /// <summary>The assembly of a program: built in the same configuration, or beside this one. What is beside this one
-    /// may lack what this one has by its framework, and the program has not by its own.</summary>
+    /// <summary>
+    /// Finds a program's assembly in its own output folder for the same configuration, or else beside this assembly.
+    /// The copy beside this one comes second: it may lack dependencies that this process gets from its framework.
+    /// </summary>
     /// <param name="project">Such as <c>Silo</c>.</param>
     /// <exception cref="FileNotFoundException">It is not built.</exception>
     public static string Find(string project)
@@ -35,14 +37,14 @@ public static class ProgramFiles
             }
         }
         string beside = Path.Combine(AppContext.BaseDirectory, file);
-        // A build copies the one without the other for a program that it is told to build and not to refer to.
+        // The build copies only one of these two files for a program that it builds but does not reference.
         if (File.Exists(beside) && File.Exists(Path.ChangeExtension(beside, ".runtimeconfig.json"))) return beside;
         throw new FileNotFoundException($"{file} is neither in {AppContext.BaseDirectory} nor built in the same "
             + "configuration; run: dotnet build Orleans.Raft.sln -c Release");
     }
 
     /// <summary><c>dotnet ASSEMBLY ARGUMENTS</c>.</summary>
-    /// <param name="entrance">A command that goes where the program is to run, and runs it there; null: here.</param>
+    /// <param name="entrance">A command prefix that runs the program elsewhere; null to run it here.</param>
     public static ProcessStartInfo Command(string assembly, IEnumerable<string> arguments,
         IReadOnlyList<string>? entrance = null)
     {

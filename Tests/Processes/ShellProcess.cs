@@ -18,7 +18,7 @@ public sealed class ShellProcess : IDisposable
     private ShellProcess(Process process, string? logFile)
     {
         _process = process;
-        // Those who send or read meanwhile may do so while this is disposed of.
+        // Other threads may still send or read while the process is being disposed.
         _input = process.StandardInput;
         _output = process.StandardOutput;
         _logFile = logFile;
@@ -43,7 +43,7 @@ public sealed class ShellProcess : IDisposable
         Start(ProgramFiles.Command(assembly, arguments), logFile: null);
 
     /// <param name="start">What to run.</param>
-    /// <param name="logFile">Takes what the child writes to standard error; null: only the last lines are kept.</param>
+    /// <param name="logFile">Receives the child's standard error; null to keep only the last lines.</param>
     public static ShellProcess Start(ProcessStartInfo start, string? logFile)
     {
         start.RedirectStandardInput = true;
@@ -71,7 +71,7 @@ public sealed class ShellProcess : IDisposable
         }
     }
 
-    /// <summary>The next line of output; null if the child is gone and has said all.</summary>
+    /// <summary>The next line of output; null if the child has ended and all its output was read.</summary>
     public async Task<string?> ReadLineAsync(TimeSpan deadline, CancellationToken cancellation = default)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Processes;
 
-/// <summary>What an operator sends to a process.</summary>
+/// <summary>Sends signals to a process, as an operator would.</summary>
 public static class Signals
 {
     private const int TerminateSignal = 15;

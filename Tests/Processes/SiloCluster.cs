@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace Orleans.Raft.Processes;
 
-/// <summary>Silo processes, each of which can be killed, stopped and started again; and those that join them.</summary>
+/// <summary>A cluster of silo processes. Each can be killed, paused and restarted, and more can join.</summary>
 public sealed class SiloCluster : IDisposable
 {
-    /// <summary>Silos that a cluster on loopback forms with.</summary>
+    /// <summary>The initial number of silos in a cluster on loopback.</summary>
     public const int Count = 3;
 
     private const int MostSilos = 8;
@@ -21,7 +21,7 @@ public sealed class SiloCluster : IDisposable
     private readonly Dictionary<int, string> _otherAssemblies = [];
     private (SmallDisk Disk, string Directory)? _smallDisk;
 
-    /// <summary>Three on this machine's loopback.</summary>
+    /// <summary>Creates a cluster of three silos on this machine's loopback.</summary>
     /// <param name="directory">Their data, membership and logs.</param>
     /// <param name="arguments">More options of the silos' program.</param>
     public SiloCluster(string directory, params string[] arguments)
@@ -30,8 +30,8 @@ public sealed class SiloCluster : IDisposable
     }
 
     /// <param name="directory">Their data, membership and logs.</param>
-    /// <param name="seats">One for each silo, those that join too.</param>
-    /// <param name="formed">Silos that the cluster forms with.</param>
+    /// <param name="seats">One for each silo, including those that join later.</param>
+    /// <param name="formed">The initial number of silos.</param>
     /// <param name="arguments">More options of the silos' program.</param>
     public SiloCluster(string directory, IReadOnlyList<SiloSeat> seats, int formed, params string[] arguments)
     {
@@ -63,7 +63,7 @@ public sealed class SiloCluster : IDisposable
             if (_silos[i] is not { IsRunning: true }) Start(i);
     }
 
-    /// <summary>Starts one that joins the others.</summary>
+    /// <summary>Starts a new silo that joins the cluster.</summary>
     /// <returns>Its number.</returns>
     public int Join()
     {
@@ -123,7 +123,7 @@ public sealed class SiloCluster : IDisposable
         _silos[index] = SiloProcess.Start(name, start, Path.Combine(_directory, $"{name}.log"));
     }
 
-    /// <summary>A silo is a node; one that shares slots with others comes and goes without a word.</summary>
+    /// <summary>The options that make a silo a node. Silos that share slots need none to join or leave.</summary>
     private string[] PartOf(int index)
     {
         if (_arguments.Contains("--slots")) return [];

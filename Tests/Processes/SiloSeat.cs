@@ -4,13 +4,13 @@ using System.Net;
 namespace Orleans.Raft.Processes;
 
 /// <summary>Where a silo runs and is reached.</summary>
-/// <param name="Entrance">A command that goes there and runs what follows; empty: here.</param>
+/// <param name="Entrance">A command prefix that runs a program there; empty for this host.</param>
 public sealed record SiloSeat(IPAddress Address, int SiloPort, int GatewayPort, IReadOnlyList<string> Entrance)
 {
     /// <summary>Its gateway, as clients write it.</summary>
     public string Gateway => new IPEndPoint(Address, GatewayPort).ToString();
 
-    /// <summary>What its program is told of it.</summary>
+    /// <summary>The silo's command-line options for this address and these ports.</summary>
     internal string[] Arguments =>
     [
         "--address", Address.ToString(), "--silo-port", SiloPort.ToString(CultureInfo.InvariantCulture),

@@ -5,9 +5,8 @@ using System.Globalization;
 namespace Orleans.Raft.Processes;
 
 /// <summary>
-/// A small disk in memory, mounted in a namespace of its own, so that it needs no privilege where user namespaces are
-/// allowed, and goes with the last process that is in there. A holder, which ends with this process, keeps it until
-/// then.
+/// A small disk in memory, mounted in its own namespace. It needs no privilege where user namespaces are allowed, and
+/// it disappears with the last process in the namespace. A holder process keeps it until this process ends.
 /// </summary>
 public sealed class SmallDisk : IDisposable
 {
@@ -25,7 +24,7 @@ public sealed class SmallDisk : IDisposable
         _directory = directory;
     }
 
-    /// <summary>What a process inside starts with: enters the namespace, then runs the command that follows.</summary>
+    /// <summary>A command prefix that runs a program inside the disk's namespace.</summary>
     public IReadOnlyList<string> Entrance =>
     [
         "nsenter", "--target", _holder.Id.ToString(CultureInfo.InvariantCulture), "--user", "--mount",
@@ -36,7 +35,7 @@ public sealed class SmallDisk : IDisposable
     private string Outside => $"/proc/{_holder.Id}/root{_directory}";
 
     /// <summary>Mounts a disk over an empty directory; null if that is not permitted here.</summary>
-    /// <param name="reason">Why not.</param>
+    /// <param name="reason">Why the disk could not be mounted.</param>
     public static SmallDisk? TryMount(string directory, long bytes, out string? reason)
     {
         reason = null;
