@@ -4,8 +4,8 @@ namespace Orleans.Raft.Chaos;
 
 /// <summary>One run with its directory and its report, as the command line and the tests start it.</summary>
 /// <param name="Host"><c>silos</c> or <c>embedded</c>.</param>
-/// <param name="Faults">Kinds of faults; null: all that the host and this machine permit.</param>
-/// <param name="Data">An empty directory; null: a new one, removed if all is well.</param>
+/// <param name="Faults">Kinds of faults; null for all that the host and this machine permit.</param>
+/// <param name="Data">An empty directory; null for a new one, removed if all is well.</param>
 public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int Clients, double Rate,
     IReadOnlyList<string>? Faults, string? Data)
 {
@@ -14,7 +14,7 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
     /// <summary>What the run did, after <see cref="RunAsync"/>.</summary>
     public ChaosResult? Result { get; private set; }
 
-    /// <summary>Opens a host over a directory, for so many clients; null: the one that is named.</summary>
+    /// <summary>Opens a host, given a directory and a number of clients; null to open the named host.</summary>
     public Func<string, int, IChaosHost>? Open { get; init; }
 
     /// <summary>The program and options that choose the host, for the line that says how to run the same again.</summary>
@@ -42,7 +42,7 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
         {
             await using IChaosHost host = OpenHost(directory);
             string[] kinds = Choose(host);
-            // From here on there is something to look at, unless it ends well or without a verdict.
+            // From here on, keep the directory for inspection unless the run passes or ends without a verdict.
             keep = true;
             bool isWell = await RunOnAsync(host, kinds, directory, report, interrupt);
             keep = Data is not null || !isWell;

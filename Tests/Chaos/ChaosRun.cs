@@ -4,29 +4,32 @@ using Orleans.Raft.Linearizability;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>How long and how hard.</summary>
-/// <param name="Duration">The least; the run goes on until it has done enough to say something.</param>
+/// <summary>The duration, load and faults of a run.</summary>
+/// <param name="Duration">The minimum. The run goes on until it has done enough for a verdict.</param>
 /// <param name="Clients">Clients whose histories are checked.</param>
-/// <param name="OperationsPerSecond">The most, of all clients together.</param>
-/// <param name="Kinds">Kinds of faults; empty: none.</param>
+/// <param name="OperationsPerSecond">The maximum for all clients together.</param>
+/// <param name="Kinds">Kinds of faults; empty for no faults.</param>
 public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, double OperationsPerSecond,
     IReadOnlyList<string> Kinds)
 {
-    /// <summary>Clients that write what nobody writes again, besides those with histories.</summary>
+    /// <summary>The number of clients that make unique writes, in addition to those with histories.</summary>
     public const int Writers = 2;
 
-    /// <summary>A run that is not over by then has failed: its duration, a whole history at this rate, and some minutes
-    /// to mend what is broken and to read everything back.</summary>
+    /// <summary>
+    /// A run that takes longer has failed. The limit covers the duration, a whole history at this rate, and some
+    /// minutes to undo faults and read everything back.
+    /// </summary>
     public TimeSpan Limit { get; init; } =
         Duration + TimeSpan.FromMinutes(5) + TimeSpan.FromSeconds(2 * ChaosRun.HistoryOperations / OperationsPerSecond);
 
-    /// <summary>To break something and to mend it; a silo that is started again has two minutes.</summary>
+    /// <summary>The time allowed to inject and undo one fault. A silo may take two minutes to restart.</summary>
     public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(3);
 
-    /// <summary>After a fault all nodes must be well by then.</summary>
+    /// <summary>The time allowed after a fault for all nodes to become healthy.</summary>
     public TimeSpan HealLimit { get; init; } = TimeSpan.FromSeconds(90);
 
-    /// <summary>What is still under way after a finding, or an interruption, must end by then; a call has a minute.
+    /// <summary>
+    /// The time allowed for running work to end after a finding or an interruption. A call may take one minute.
     /// </summary>
     public TimeSpan EndLimit { get; init; } = TimeSpan.FromSeconds(90);
 
@@ -39,22 +42,22 @@ public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, i
     IReadOnlyDictionary<string, int> Faults, IReadOnlyList<string> Failures);
 
 /// <summary>
-/// Load, faults and verdicts. Histories are checked one after another, each on new keys, so that a run of hours needs
-/// no more memory than one of seconds; what unique writers wrote is read back at the end.
+/// Runs load and faults, and judges the result. Histories are checked one after another, each on new keys, so a run of
+/// hours needs no more memory than a run of seconds. The unique writes are read back at the end.
 /// </summary>
-/// <param name="directory">Takes pictures of what is wrong.</param>
+/// <param name="directory">Receives the pictures of violations.</param>
 public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string directory, Action<string> report)
 {
-    /// <summary>Operations of one history, besides those that were refused.</summary>
+    /// <summary>The number of operations in one history, not counting refused ones.</summary>
     public const int HistoryOperations = 5000;
 
-    /// <summary>A history with more unknown outcomes than this says too little; so does a run.</summary>
+    /// <summary>A history or a run with a larger share of unknown outcomes proves too little.</summary>
     private const double MaxUnknownShare = 0.1;
 
-    /// <summary>To read everything back; each waits as long as a call may take.</summary>
+    /// <summary>The number of attempts to read everything back. Each waits as long as a call may take.</summary>
     private const int ReadAttempts = 6;
 
-    /// <summary>Of all operations; the rest are in histories.</summary>
+    /// <summary>The share of operations that are unique writes. The rest are recorded in histories.</summary>
     private const double UniqueShare = 0.125;
 
     private readonly Tally _tally = new();
@@ -64,8 +67,9 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
     private int _histories;
     private Func<string> _awaited = () => "";
 
-    /// <summary>What is wrong with a history as evidence; null: nothing. One that the end of the run cut short is none
-    /// that must say much.</summary>
+    /// <summary>
+    /// Says why a history proves too little; null if it proves enough or the end of the run cut it short.
+    /// </summary>
     public static string? FindWeakness(IReadOnlyList<HistoryEntry> entries)
     {
         int unknown = Count(entries, OperationOutcome.Unknown);
@@ -75,7 +79,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             + $"outcome, more than {MaxUnknownShare:P0}; it says too little");
     }
 
-    /// <summary>Ends by <see cref="ChaosOptions.Limit"/>; nothing of it goes on behind its caller's back.</summary>
+    /// <summary>Ends by <see cref="ChaosOptions.Limit"/>, and leaves nothing running in the background.</summary>
     /// <exception cref="OperationCanceledException">It was interrupted before anything was found.</exception>
     public async Task<ChaosResult> RunAsync(CancellationToken interrupt)
     {
@@ -104,7 +108,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             nemesis.Counts, failures);
     }
 
-    /// <param name="end">Breaks off everything.</param>
+    /// <param name="end">Aborts the whole run.</param>
     private async Task RunUntilAsync(Nemesis nemesis, UniqueWriter[] writers, CancellationToken end)
     {
         _awaited = () => "the store to start";
@@ -132,7 +136,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            // What comes later is no longer waited for.
+            // Keep what the run was waiting for at this moment, for the failure message.
             string awaited = _awaited();
             _awaited = () => awaited;
             throw;
@@ -145,8 +149,8 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         }
     }
 
-    /// <summary>Whatever a task of the run fails with is a finding, and ends the run.</summary>
-    /// <returns>Whether it did what it had to.</returns>
+    /// <summary>Awaits a task of the run. Any exception becomes a finding, which ends the run.</summary>
+    /// <returns>Whether the task succeeded.</returns>
     private async Task<bool> FindAsync(Task task, CancellationToken end)
     {
         try
@@ -158,7 +162,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         {
             return false;
         }
-#pragma warning disable CA1031 // Whatever it is, it is told.
+#pragma warning disable CA1031 // Every exception is reported.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -167,8 +171,10 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         }
     }
 
-    /// <summary>Until the time is over, a full history was checked and every fault was seen; or until something is
-    /// wrong.</summary>
+    /// <summary>
+    /// Waits until the duration has passed, a full history was checked and every fault has occurred. Returns early
+    /// after a finding.
+    /// </summary>
     private async Task WaitUntilEnoughAsync(Nemesis nemesis, CancellationToken end)
     {
         _awaited = () =>
@@ -182,7 +188,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             await Task.Delay(poll, end);
     }
 
-    /// <summary>Faults end first, as they mend what they broke; then calls end, or are cut off.</summary>
+    /// <summary>Waits for the faults first, since they undo their damage. Then calls end or are cut off.</summary>
     private async Task EndAsync(Nemesis nemesis, Task breaking, Task load, CancellationToken end)
     {
         string late = $"after {options.EndLimit.TotalSeconds:F0} s";
@@ -206,7 +212,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         {
             var load = new HistoryLoad(stores, window, options.Seed, _historyPace, _tally);
             Task running = load.RunAsync(HistoryOperations, stop);
-            // Also what clients were told before one of them failed is checked.
+            // If a client fails, the answers recorded before that are still checked.
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await checking;
             int number = window;
@@ -251,7 +257,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         return losses;
     }
 
-    /// <summary>The last fault may have left an election behind; but it must come to an end.</summary>
+    /// <summary>Retries a limited number of times, because an election may follow the last fault.</summary>
     private async Task<IReadOnlyList<string>> FindLossesAsync(UniqueWriter writer)
     {
         for (int attempt = 1; ; attempt++)

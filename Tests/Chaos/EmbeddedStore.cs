@@ -5,8 +5,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>What the child process does when the host is the embedded one: all nodes, and a pipe to their
-/// clients.</summary>
+/// <summary>The child process of the embedded host. It runs all nodes and serves their clients over a pipe.</summary>
 public static class EmbeddedStore
 {
     public static async Task RunAsync(string data, int clients)
@@ -19,7 +18,7 @@ public static class EmbeddedStore
                 console.TimestampFormat = "HH:mm:ss.fff ";
             })
             .AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace));
-        // Small files, so that the log is given up and snapshots are taken many times in a run.
+        // Small files, so that the log is compacted and snapshots are taken many times in a run.
         EmbeddedCluster cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
         {
             DataDirectory = data,
@@ -32,7 +31,7 @@ public static class EmbeddedStore
             [.. Enumerable.Range(0, clients).Select(i => cluster.CreateClient(ClientOptions.Of(i)))];
         using var server = new PipeServer(stores, cluster, cluster);
         await server.RunAsync();
-        // Who held the other end is gone: nobody waits for an orderly end.
+        // The parent has closed the pipe, so nobody waits for an orderly shutdown.
         Environment.Exit(0);
     }
 

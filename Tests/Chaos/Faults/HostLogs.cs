@@ -1,13 +1,12 @@
 namespace Orleans.Raft.Chaos;
 
-/// <summary>What the store's processes said on standard error.</summary>
+/// <summary>Searches the logs that the store's processes wrote to standard error.</summary>
 public static class HostLogs
 {
     private const string Critical = " crit: Orleans.Raft";
     private const string DiskIsFull = "The disk or quota is full";
 
-    /// <summary>Lines at level Critical, as a broken invariant's is; a node that stops because its disk is full may say
-    /// so.</summary>
+    /// <summary>Finds lines at level Critical, such as broken invariants. Ignores those about a full disk.</summary>
     public static IEnumerable<string> FindComplaints(string directory) =>
         from file in Directory.EnumerateFiles(directory, "*.log")
         from line in File.ReadLines(file)

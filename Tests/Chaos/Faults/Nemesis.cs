@@ -5,9 +5,9 @@ namespace Orleans.Raft.Chaos;
 
 /// <summary>Breaks the store and mends it, again and again: first every kind of fault once, then as the seed draws
 /// them.</summary>
-/// <param name="options">Its kinds are what to draw from; all of them are among the host's faults.</param>
+/// <param name="options">Lists the kinds of faults to draw from. The host must support all of them.</param>
 /// <param name="pace">Faults begin while clients are busy.</param>
-/// <param name="say">Takes a line for everything that is done.</param>
+/// <param name="say">Receives one line for each action.</param>
 public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Action<string> say)
 {
     private static readonly TimeSpan HealPoll = TimeSpan.FromMilliseconds(200);
@@ -20,11 +20,11 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
 
     public bool HasDoneAll => _counts.Values.All(count => count > 0);
 
-    /// <summary>What is to happen next, for those who wait for it.</summary>
+    /// <summary>The event that the nemesis is waiting for, as timeout messages show it.</summary>
     public string Awaited { get; private set; } = "the first fault";
 
     /// <summary>Goes on until it is told to stop, and ends only when what it broke is mended.</summary>
-    /// <param name="end">Breaks off what it does, too.</param>
+    /// <param name="end">Also aborts the fault in progress.</param>
     /// <exception cref="ChaosException">Something stays broken.</exception>
     public async Task RunAsync(CancellationToken stop, CancellationToken end)
     {

@@ -3,13 +3,13 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>How large, how long and how hard.</summary>
-/// <param name="Groups">How many there are at the end.</param>
-/// <param name="Rows">Of <paramref name="ValueBytes"/> each, written before anything is measured.</param>
-/// <param name="Rest">How long it is measured with nothing moving, before and after.</param>
-/// <param name="EvenOut">Leaders and bytes must be even by then after the nodes came.</param>
-/// <param name="OperationsPerSecond">Of all clients together.</param>
-/// <param name="Verbose">Tells elections, decisions and the like on standard error.</param>
+/// <summary>The size, duration and load of a growth run.</summary>
+/// <param name="Groups">The number of groups to grow to.</param>
+/// <param name="Rows">The number of rows written before anything is measured.</param>
+/// <param name="Rest">How long latency is measured at rest, before and after the growth.</param>
+/// <param name="EvenOut">The time allowed for leaders and bytes to even out after nodes were added.</param>
+/// <param name="OperationsPerSecond">The rate of all clients together.</param>
+/// <param name="Verbose">Logs elections, decisions and the like to standard error.</param>
 public sealed record GrowthPlan(int Groups, int Rows, int ValueBytes, TimeSpan Rest, TimeSpan EvenOut, int Clients,
     double OperationsPerSecond, int Seed, bool Verbose);
 

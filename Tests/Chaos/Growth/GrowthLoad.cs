@@ -12,7 +12,7 @@ namespace Orleans.Raft.Growth;
 /// <summary>
 /// Clients that get, put, append, delete, compare and set, and scan a few keys of all groups, and remember what they
 /// were told. One history follows another, each on new keys, so that each is small enough to be checked. A scan covers
-/// one key: over several groups it is not read at one moment.
+/// one key, because a scan over several groups is not atomic.
 /// </summary>
 public sealed class GrowthLoad(
     IReadOnlyList<IKeyValueStore> stores, double operationsPerSecond, int seed, PhaseTimes times)
@@ -40,7 +40,7 @@ public sealed class GrowthLoad(
         }
     }
 
-    /// <summary>Those begun so far; valid once <see cref="RunAsync"/> has ended.</summary>
+    /// <summary>The histories begun so far; valid once <see cref="RunAsync"/> has ended.</summary>
     public IReadOnlyList<History> Histories => _histories;
 
     public Task RunAsync(CancellationToken stop) =>
@@ -58,7 +58,7 @@ public sealed class GrowthLoad(
             if (early > TimeSpan.Zero)
                 await Task.Delay(early, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested) return;
-            // What was missed while one waited for an answer is not made up for.
+            // A client does not catch up on turns that it missed while it waited for an answer.
             due = due + period > Elapsed ? due + period : Elapsed;
             int window = number * stores.Count / OperationsPerHistory;
             await ExecuteAsync(client, window, Draw(random, window, $"{client}.{number} ", seen), seen);

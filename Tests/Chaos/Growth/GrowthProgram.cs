@@ -5,7 +5,7 @@ namespace Orleans.Raft.Growth;
 /// <summary>The command <c>grow</c>, on any host.</summary>
 public static class GrowthProgram
 {
-    /// <param name="makeHost">From a directory, and what was asked for.</param>
+    /// <param name="makeHost">Creates the host from a directory and the plan.</param>
     public static Command MakeCommand(Func<string, GrowthPlan, IGrowthHost> makeHost)
     {
         var arguments = new GrowthArguments();

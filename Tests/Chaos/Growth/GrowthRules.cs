@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>What must hold in the end.</summary>
+/// <summary>The conditions that a growth run must meet.</summary>
 public static class GrowthRules
 {
     /// <summary>The bytes of the largest node, as a multiple of the smallest's.</summary>
@@ -13,11 +13,13 @@ public static class GrowthRules
     /// <summary>p99 while things move, as a multiple of that at rest.</summary>
     public const double MostSlowed = 5;
 
-    /// <summary>Fewer requests in a phase say nothing of its p99.</summary>
+    /// <summary>With fewer requests, the p99 of a phase is meaningless.</summary>
     public const long LeastRequests = 500;
 
-    /// <summary>How leaders or bytes are uneven over the nodes that hold replicas, or null. Leaders cannot be divided:
-    /// one more than another is even.</summary>
+    /// <summary>
+    /// Describes how leaders or bytes are spread unevenly over the nodes that hold replicas; null if they are even. A
+    /// difference of one leader counts as even.
+    /// </summary>
     public static string? FindUnevenness(IReadOnlyList<NodeOverview> nodes, int expected)
     {
         NodeOverview[] up = [.. nodes.Where(node => node.State == NodeState.Up)];
@@ -31,7 +33,7 @@ public static class GrowthRules
             : null;
     }
 
-    /// <summary>The two neighbours that hold least.</summary>
+    /// <summary>The two neighbouring groups with the fewest bytes together.</summary>
     /// <param name="groups">In key order, at least two.</param>
     public static (GroupId Left, GroupId Right) FindSmallestNeighbours(IReadOnlyList<GroupOverview> groups)
     {

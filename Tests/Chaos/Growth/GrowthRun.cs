@@ -10,7 +10,7 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Growth;
 
 /// <summary>Grows a cluster while clients use it, and judges what they were told.</summary>
-/// <param name="directory">Takes pictures of what is wrong.</param>
+/// <param name="directory">Receives the pictures of violations.</param>
 public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string directory, Action<string> print)
 {
     private const int FirstNodes = 3;
@@ -18,7 +18,7 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
     private const int Writers = 2;
     private const int LoadingClients = 32;
 
-    /// <summary>Of all operations, by those who write what nobody writes again.</summary>
+    /// <summary>The share of operations that are unique writes.</summary>
     private const double UniqueShare = 0.125;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -102,7 +102,7 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
         if (now != before.Count - 1) Fail($"{before.Count} groups became {now}, not {before.Count - 1}");
     }
 
-    /// <summary>Runs a command of the shell and shows both.</summary>
+    /// <summary>Runs a shell command, and prints the command and its output.</summary>
     private async Task ShellAsync(CancellationToken cancellation, params string[] words)
     {
         Say($"> {string.Join(' ', words)}");
@@ -145,7 +145,7 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
             IKeyValueStore store = host.StoreOf(client % AllClients(plan));
             for (int row; (row = Interlocked.Increment(ref next)) < plan.Rows;)
             {
-                // Evenly over all that can be printed, so that the groups are alike.
+                // Spread the keys evenly over printable ASCII, so that the groups have similar sizes.
                 int place = (int)((long)row * (Most - Least + 1) * 100 / plan.Rows);
                 string key = string.Create(CultureInfo.InvariantCulture,
                     $"{(char)(Least + (place / 100))}{(char)(Least + (place % 100 * (Most - Least + 1) / 100))}b{row}");

@@ -2,13 +2,13 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>How long requests took, by what went on when they were sent. For any number of threads.</summary>
+/// <summary>Request latencies, grouped by the phase in which each request was sent. Thread-safe.</summary>
 public sealed class PhaseTimes
 {
     private readonly Lock _lock = new();
     private readonly List<(string Name, bool Moves, LatencyHistogram Times)> _phases = [];
 
-    /// <summary>Where requests that are sent from now on count.</summary>
+    /// <summary>The phase that newly sent requests belong to.</summary>
     public int Current
     {
         get
@@ -28,8 +28,10 @@ public sealed class PhaseTimes
         lock (_lock) _phases[phase].Times.RecordNanoseconds((long)time.TotalNanoseconds);
     }
 
-    /// <summary>Requests of all phases in which things move, or of the fastest at rest: the first also warms
-    /// up.</summary>
+    /// <summary>
+    /// The latencies of all phases in which things move, or of the fastest phase at rest. The fastest is used because
+    /// the first phase includes the warm-up.
+    /// </summary>
     public LatencyHistogram Of(bool moves)
     {
         lock (_lock)

@@ -111,8 +111,10 @@ public sealed class EmbeddedChaosHost : IChaosHost
         say("isolate: healed");
     }
 
-    /// <summary>Splits a group between its keys in use and merges the two again. One merge at least is seen through;
-    /// after others the next fault comes while they go on.</summary>
+    /// <summary>
+    /// Splits a group between its keys in use and merges the two again. It waits for at least one merge of the run to
+    /// finish. Later merges may still be running when the next fault begins.
+    /// </summary>
     private async Task MergeAsync(Random random, Action<string> say, CancellationToken cancellation)
     {
         do

@@ -3,7 +3,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Three silo processes, and a client of theirs in a fourth, which stays whole.</summary>
+/// <summary>Three silo processes, and their client in a fourth process that suffers no faults.</summary>
 public sealed class SilosChaosHost : IChaosHost
 {
     private const int SegmentMebibytes = 1;
@@ -20,7 +20,7 @@ public sealed class SilosChaosHost : IChaosHost
     {
         _directory = directory;
         _clients = clients;
-        // Small files, so that the log is given up and snapshots are taken many times in a run.
+        // Small files, so that the log is compacted and snapshots are taken many times in a run.
         _silos = new SiloCluster(directory, "--log-segment", $"{SegmentMebibytes}", "--snapshot-after",
             $"{SegmentMebibytes}");
         _link = new StoreLink(clients);
@@ -89,7 +89,7 @@ public sealed class SilosChaosHost : IChaosHost
     {
         int[] victims = Draw(random, random.Next(4) == 0 ? 2 : 1);
         TimeSpan pause = Pauses.Draw(random);
-        // Who wakes up then finds that another one died meanwhile.
+        // Sometimes a paused silo wakes up to find that another silo has died.
         int? killed = random.Next(4) == 0 ? Enumerable.Range(0, SiloCluster.Count).Except(victims).First() : null;
         string besides = killed is { } other ? $", and kill {Names([other])}" : "";
         say($"stop: {Names(victims)} for {pause.TotalSeconds:F1} s{besides}");

@@ -6,29 +6,30 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>Fills the small disk of the last node while writes go on, and gives the room back.</summary>
-/// <param name="node">Whose disk it is.</param>
+/// <param name="node">The node that owns the disk.</param>
 /// <param name="store">Takes the writes that make the log grow.</param>
-/// <param name="statusAsync">What the nodes say.</param>
+/// <param name="statusAsync">Returns the status of the nodes.</param>
 /// <param name="restartAsync">Starts the node again, as its operator has to if it stopped.</param>
 public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore store,
     Func<Task<IReadOnlyList<NodeReport>>> statusAsync, Func<CancellationToken, Task> restartAsync)
 {
-    /// <summary>Some segments of the log, and what it is about to give up.</summary>
+    /// <summary>Room for some log segments, including those about to be released.</summary>
     private const long LeastDiskBytes = 32 << 20;
 
-    /// <summary>What an operation leaves behind for good (measured: 5), several times, as two snapshots and the log
-    /// may hold it.</summary>
+    /// <summary>
+    /// An operation leaves about 5 bytes behind for good (measured). This allows several times that, because two
+    /// snapshots and the log may each hold a copy.
+    /// </summary>
     private const double BytesPerOperation = 32;
 
-    /// <summary>At five bytes an operation, days at the usual rate.</summary>
+    /// <summary>Enough for days at the usual rate, at five bytes per operation.</summary>
     private const long MostDiskBytes = 512 << 20;
 
     private const int Writes = 96;
     private const int WriteBytes = 64 << 10;
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How large the disk must be, which is memory while it is full: as small as a run of this length
-    /// permits.</summary>
+    /// <summary>The smallest disk that suffices for a run of this length. A full disk uses that much memory.</summary>
     public static long DiskBytes(TimeSpan duration, double operationsPerSecond) =>
         (long)Math.Min(MostDiskBytes, LeastDiskBytes + BytesPerOperation * operationsPerSecond * duration.TotalSeconds);
 
@@ -58,7 +59,7 @@ public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore s
         if (failed) await restartAsync(cancellation);
     }
 
-    /// <summary>Several of the log's files, over the same few keys of every group.</summary>
+    /// <summary>Fills several log segments by overwriting the same few keys of every group.</summary>
     private async Task GrowLogAsync(CancellationToken cancellation)
     {
         for (int i = 0; i < Writes && !cancellation.IsCancellationRequested; i++)

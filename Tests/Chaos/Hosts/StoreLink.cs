@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>The way to the store's process, which comes and goes.</summary>
+/// <summary>The connection to the store's process. It outlives restarts of that process.</summary>
 public sealed class StoreLink(int clients) : IDisposable
 {
     private readonly Lock _lock = new();
@@ -57,8 +57,9 @@ public sealed class StoreLink(int clients) : IDisposable
         });
     }
 
-    /// <summary>Kills the process for good. Calls end: those under way with an unknown outcome, those that wait, and
-    /// later ones, are refused.</summary>
+    /// <summary>
+    /// Kills the process for good. Running calls end with an unknown outcome. Waiting and later calls are refused.
+    /// </summary>
     public void CutOff(string why)
     {
         lock (_lock)
@@ -69,14 +70,14 @@ public sealed class StoreLink(int clients) : IDisposable
         _process?.Kill();
     }
 
-    /// <summary>What the store says of its nodes.</summary>
+    /// <summary>Asks the store for the status of its nodes.</summary>
     public async Task<IReadOnlyList<NodeReport>> StatusAsync()
     {
         string[] words = await Process.CallAsync(0, "status");
         return [.. words.Chunk(3).Select(w => new NodeReport(w[0], w[1] == "up", PipeText.Text(w[2])))];
     }
 
-    /// <summary>What the store says of all replicas.</summary>
+    /// <summary>Asks the store for the status of all replicas.</summary>
     public async Task<IReadOnlyList<ReplicaReport>> ReplicasAsync()
     {
         string[] words = await Process.CallAsync(0, "replicas");
@@ -101,7 +102,7 @@ public sealed class StoreLink(int clients) : IDisposable
 /// <param name="Problem">What is wrong with it; empty if nothing is.</param>
 public sealed record NodeReport(string Node, bool IsUp, string Problem)
 {
-    /// <summary>Whether it works no more before it is started again.</summary>
+    /// <summary>Whether the node needs a restart before it can work again.</summary>
     public bool HasFailed => Problem.Contains(" failed: ", StringComparison.Ordinal);
 
     public override string ToString() =>

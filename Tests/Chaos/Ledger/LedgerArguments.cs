@@ -3,9 +3,9 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Ledger;
 
-/// <summary>What the ledger was asked for.</summary>
-/// <param name="Data">Null: a new temporary directory.</param>
-/// <param name="RecoverWithinSeconds">Null: however long it takes.</param>
+/// <summary>The options of a ledger run.</summary>
+/// <param name="Data">Null for a new temporary directory.</param>
+/// <param name="RecoverWithinSeconds">Null for no limit.</param>
 internal sealed record LedgerPlan(string Host, int Kills, int Acknowledgements, ulong Seed, string? Data,
     double? RecoverWithinSeconds);
 

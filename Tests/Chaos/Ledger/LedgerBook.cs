@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Orleans.Raft.Ledger;
 
-/// <summary>What was written and what was acknowledged, kept by a process that is never killed.</summary>
+/// <summary>Records the writes and their acknowledgements, in a process that is never killed.</summary>
 public sealed class LedgerBook(ulong seed)
 {
-    /// <summary>What keys begin with, in turn.</summary>
+    /// <summary>The first characters of keys, used in turn.</summary>
     public const string FirstCharacters = "!0@APZ_aqz~";
 
     private readonly List<bool> _acknowledged = [];

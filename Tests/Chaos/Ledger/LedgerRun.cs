@@ -3,7 +3,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Ledger;
 
-/// <summary>What remains of the store after a kill.</summary>
+/// <summary>The processes that a kill affects.</summary>
 public enum KillReach
 {
     /// <summary>The shell died with the store; both are started anew.</summary>
@@ -12,7 +12,7 @@ public enum KillReach
     /// <summary>The shell lives; nobody answers it before the store is started again.</summary>
     Store,
 
-    /// <summary>The others go on without what was killed.</summary>
+    /// <summary>Only a part of the store died. The rest keeps serving.</summary>
     Part,
 }
 
@@ -52,7 +52,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
         {
             int target = book.Acknowledged + perLife;
             while (book.Acknowledged < target) await WriteAsync(shell);
-            // Not always at the same place in the window.
+            // Vary the position in the window at which the kill happens.
             for (int more = book.Draw(1, Window); more > 0; more--) await WriteAsync(shell);
             await host.KillAsync(book);
             long killed = Stopwatch.GetTimestamp();
@@ -77,7 +77,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
         _firstAfterKill = book.Written;
         if (host.Reach == KillReach.StoreAndShell)
         {
-            // What the shell said before it died counts; what it did not say, nobody knows.
+            // Answers that the shell printed before it died count. The other writes have an unknown outcome.
             while (_underWay.Count > 0 && await TryAnswerAsync(shell))
             {
             }
@@ -116,7 +116,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
             throw new InvalidDataException($"The shell ended. Its errors: {shell.Errors}");
     }
 
-    /// <summary>Takes the next answer; false if the shell is gone and has said all.</summary>
+    /// <summary>Takes the next answer; false if the shell has ended and all its output was read.</summary>
     private async Task<bool> TryAnswerAsync(ShellProcess shell)
     {
         if (await shell.ReadLineAsync(AnswerDeadline) is not { } line) return false;

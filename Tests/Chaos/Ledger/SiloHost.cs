@@ -2,7 +2,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Ledger;
 
-/// <summary>What a kill takes.</summary>
+/// <summary>Which silos are killed.</summary>
 public enum KillMode
 {
     /// <summary>One silo, drawn from the seed; the others go on.</summary>
@@ -24,7 +24,7 @@ public sealed class SiloHost(string directory, KillMode mode) : ILedgerHost
     {
         bool isFirst = _silos.IsNew;
         _silos.StartMissing();
-        // One silo may come back while writes go on; when all are gone there is nobody to write to before.
+        // Writes can go on while one silo restarts. If all were down, writes must wait until they are ready.
         if (isFirst || mode == KillMode.All) await _silos.ReadyAsync();
         if (_shell is not { IsRunning: true })
             _shell = ShellProcess.Start(ProgramFiles.Find("Client"), ["--gateways", _silos.Gateways]);

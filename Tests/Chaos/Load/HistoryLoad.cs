@@ -9,11 +9,11 @@ namespace Orleans.Raft.Chaos;
 
 /// <summary>Clients that get, put, append, delete, compare and set, and scan a few keys of one group, and remember what
 /// they were told.</summary>
-/// <param name="stores">One of each client.</param>
+/// <param name="stores">One for each client.</param>
 /// <param name="window">Number of this history; makes its keys new.</param>
 public sealed class HistoryLoad(IReadOnlyList<IKeyValueStore> stores, int window, int seed, Pace pace, Tally tally)
 {
-    /// <summary>Keys of one history; few, so that clients meet.</summary>
+    /// <summary>The number of keys in one history. It is small, so that clients contend.</summary>
     public const int KeyCount = 5;
 
     public History History { get; } = new();
@@ -23,8 +23,10 @@ public sealed class HistoryLoad(IReadOnlyList<IKeyValueStore> stores, int window
 
     private int _counted;
 
-    /// <summary>Runs until the history has so many operations that were not refused, which say nothing, or until it is
-    /// told to stop.</summary>
+    /// <summary>
+    /// Runs until the history has the given number of operations, or until it is told to stop. Refused operations do
+    /// not count, because they prove nothing.
+    /// </summary>
     public Task RunAsync(int operations, CancellationToken stop) =>
         Task.WhenAll(stores.Select((_, client) => RunClientAsync(client, operations, stop)));
 

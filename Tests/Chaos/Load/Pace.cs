@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>
-/// Bounds the operations a second of all clients together. They go in bursts: within one every client is as fast as the
-/// store, so that clients meet however low the rate is.
+/// Limits the operations per second of all clients together. Operations run in bursts at the store's full speed, so
+/// that clients contend however low the rate is.
 /// </summary>
 public sealed class Pace(double perSecond)
 {
@@ -19,8 +19,7 @@ public sealed class Pace(double perSecond)
     private TimeSpan _begin;
     private int _left = Burst;
 
-    /// <summary>Waits for the caller's turn, or until it is told to stop. What was missed while nobody could go is not
-    /// made up for.</summary>
+    /// <summary>Waits for the caller's turn, or until it is told to stop. Missed turns are not made up for.</summary>
     public async Task TurnAsync(CancellationToken stop)
     {
         TimeSpan wait;

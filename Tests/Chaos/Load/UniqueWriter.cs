@@ -5,8 +5,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>
-/// A client that writes what nobody writes again: in turn a key of its own, and a word appended to a key of its own. At
-/// the end every acknowledged one must be there exactly once, every refused one must not, and of the others either.
+/// A client whose writes are all unique. It alternates between putting a new key and appending a word to a key of its
+/// own. At the end, each acknowledged write must be present exactly once, and each refused write must be absent. A
+/// write of unknown outcome may be present or absent.
 /// </summary>
 public sealed class UniqueWriter(IKeyValueStore store, int client, Pace pace, Tally tally)
 {
@@ -34,8 +35,8 @@ public sealed class UniqueWriter(IKeyValueStore store, int client, Pace pace, Ta
         }
     }
 
-    /// <summary>Reads everything back, through a client that is patient.</summary>
-    /// <returns>What is missing, doubled or there without reason.</returns>
+    /// <summary>Reads everything back, through a client with a long timeout.</summary>
+    /// <returns>The writes that are missing, duplicated or unexpected.</returns>
     public async Task<IReadOnlyList<string>> FindLossesAsync(IKeyValueStore reader)
     {
         var found = new Dictionary<string, string>();

@@ -38,7 +38,7 @@ public sealed class PipeServer(
         {
             reply = $"{PipeText.Unknown} {PipeText.Word(failure.Message)}";
         }
-#pragma warning disable CA1031 // Whatever it is, the other side must hear of it; there it ends the run.
+#pragma warning disable CA1031 // Every exception is sent to the parent, where it ends the run.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -96,7 +96,7 @@ public sealed class PipeServer(
     }
 
     /// <summary>Makes one group of the two that meet at a key.</summary>
-    /// <param name="follow">Whether to see it through.</param>
+    /// <param name="follow">Whether to wait until the merge has finished.</param>
     private async Task<string> MergeAsync(ReadOnlyMemory<byte> key, bool follow)
     {
         IReadOnlyList<GroupOverview> groups = (await administration.AdministerAsync(new ListGroupsRequest())).Groups;
@@ -112,7 +112,7 @@ public sealed class PipeServer(
         }
         catch (AdministrationRefusedException refusal)
         {
-            // Given up, for instance because a group had no leader for too long.
+            // The merge was abandoned, for instance because a group had no leader for too long.
             return refusal.Message;
         }
     }
@@ -130,7 +130,7 @@ public sealed class PipeServer(
         };
     }
 
-    /// <summary>Of each node: name, up or down, what is wrong with it or with a replica of it.</summary>
+    /// <summary>Three words for each node: its name, up or down, and any problems of it or its replicas.</summary>
     private static IEnumerable<string> Describe(ClusterStatus status)
     {
         foreach (NodeStatus node in status.Nodes)

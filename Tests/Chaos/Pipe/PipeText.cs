@@ -5,7 +5,7 @@ namespace Orleans.Raft.Chaos;
 
 /// <summary>
 /// The words of a line between this process and the store's. A request is NUMBER CLIENT VERB WORDS, its reply NUMBER
-/// OUTCOME WORDS, in any order; a word is text without spaces, or bytes.
+/// OUTCOME WORDS. Replies come in any order. A word is text without spaces, or bytes.
 /// </summary>
 public static class PipeText
 {
@@ -15,10 +15,10 @@ public static class PipeText
     public const string Unknown = "unknown";
     public const string Refused = "refused";
 
-    /// <summary>What a merge that was seen through answers.</summary>
+    /// <summary>The answer to a merge that has finished.</summary>
     public const string Merged = "merged";
 
-    /// <summary>Ends every reply: without it a killed process has left only a part of a line.</summary>
+    /// <summary>Ends every reply. A line without it was cut short by a kill.</summary>
     public const string End = ".";
 
     private const string None = "-";

@@ -31,7 +31,7 @@ public sealed class StoreProcess : IDisposable
     public bool IsRunning => _process.IsRunning;
 
     /// <summary>Starts the child and waits until it serves.</summary>
-    /// <param name="callLimit">How long a call may take; null: far longer than a client of the store waits.</param>
+    /// <param name="callLimit">The time limit of a call. The default is far above a client's timeout.</param>
     public static async Task<StoreProcess> StartAsync(ProcessStartInfo start, string logFile,
         CancellationToken cancellation, TimeSpan? callLimit = null)
     {
@@ -124,7 +124,7 @@ public sealed class StoreProcess : IDisposable
         }
         finally
         {
-            // Whatever it is that ends the reading, nobody waits for an answer any more.
+            // However the reading ended, no call may be left waiting for an answer.
             TaskCompletionSource<string[]>[] left;
             lock (_lock)
             {
