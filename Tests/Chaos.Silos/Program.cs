@@ -43,6 +43,6 @@ static async Task ServeAsync(string gateways, int clients)
         BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))))];
     using var server = new PipeServer(stores, host.Services.GetRequiredService<IClusterAdministration>(), faults: null);
     await server.RunAsync();
-    // Who held the other end is gone: nobody waits for an orderly end.
+    // The parent has closed the pipe, so nobody waits for an orderly shutdown.
     Environment.Exit(0);
 }
