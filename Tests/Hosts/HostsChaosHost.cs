@@ -17,11 +17,10 @@ internal sealed class HostsChaosHost : IChaosHost
     private const int GatewayPort = 30000;
     private const int LostPercent = 10;
 
-    /// <summary>The silos' network is broken for so long by what is no cut.</summary>
+    /// <summary>How long the packet loss fault lasts.</summary>
     private static readonly TimeSpan LossDuration = TimeSpan.FromSeconds(4);
 
-    /// <summary>Silos of a cluster take one for dead that none of them hears for longer; it then ends, to be started
-    /// anew.</summary>
+    /// <summary>A silo that no other silo hears for this long is declared dead. It exits and needs a restart.</summary>
     private static readonly TimeSpan SiloDeath = TimeSpan.FromSeconds(8);
 
     private readonly string _directory;
@@ -33,7 +32,7 @@ internal sealed class HostsChaosHost : IChaosHost
     private readonly Dictionary<string, Fault> _faults = [];
     private readonly List<CutReport> _reports = [];
 
-    /// <summary>Of each group: what was committed after the last cut.</summary>
+    /// <summary>Each group's commit index after the last cut.</summary>
     private readonly Dictionary<string, ulong> _committed = [];
 
     private SiloCluster? _silos;
@@ -41,13 +40,13 @@ internal sealed class HostsChaosHost : IChaosHost
     private SlotLayout? _layout;
     private int _trials;
 
-    /// <param name="clients">That load needs; probes have more.</param>
+    /// <param name="clients">The number of clients for the load. The probes get additional ones.</param>
     /// <exception cref="NetworkException">This machine does not permit it; the message says why.</exception>
     public HostsChaosHost(string directory, int clients, HostsOptions options, Action<string> say)
     {
         _directory = directory;
         _options = options;
-        // Clients of odd numbers give up soon.
+        // Round up, so that the probes get even numbers: odd-numbered clients time out early.
         _clients = clients + clients % 2;
         if (options.Database != DatabaseUse.None && !PostgresServer.IsAvailable(out string reason))
             throw new NetworkException(reason);
@@ -60,7 +59,7 @@ internal sealed class HostsChaosHost : IChaosHost
         _faults["loss"] = LoseAsync;
     }
 
-    /// <summary>Of all cuts so far.</summary>
+    /// <summary>The reports of all cuts so far.</summary>
     public IReadOnlyList<CutReport> Reports => _reports;
 
     public IReadOnlyDictionary<string, Fault> Faults => _faults;
@@ -117,8 +116,8 @@ internal sealed class HostsChaosHost : IChaosHost
 
     private int DatabaseHost => _options.Hosts + 3;
 
-    /// <summary>Starts the server and makes what silos need of it, by their own command.</summary>
-    /// <returns>What silos are told of it.</returns>
+    /// <summary>Starts the database server and creates the silos' tables with <c>init-database</c>.</summary>
+    /// <returns>The silos' options for this database.</returns>
     private async Task<string[]> StartDatabaseAsync()
     {
         IReadOnlyList<string> entrance = _network.Entrance(DatabaseHost);
@@ -137,8 +136,10 @@ internal sealed class HostsChaosHost : IChaosHost
         return hasSlots ? layout.Arguments : ["--clustering", "postgresql", "--database", layout.Database];
     }
 
-    /// <summary>Every group has a replica on every host, all follow one leader, and all have what was committed after
-    /// the last cut.</summary>
+    /// <summary>
+    /// Checks that every group has a replica on every host, all follow one leader, and all have what was committed
+    /// after the last cut.
+    /// </summary>
     private List<string> FindDivergence(IReadOnlyList<ReplicaReport> replicas)
     {
         var problems = new List<string>();
@@ -160,7 +161,7 @@ internal sealed class HostsChaosHost : IChaosHost
         string names = string.Join(", ", minority.Select(SiloCluster.NameOf));
         int number = ++_trials;
         if (_layout is { } layout) await SlotMoves.EvenAsync(layout, _options.Hosts, cancellation);
-        // It is up and served before the cut.
+        // The minority's client is started and served before the cut.
         using var inside = new StoreLink(1);
         await inside.StartAsync(() => StartClientAsync(InsideHost, [.. minority.Select(silo => _seats[silo])], 1,
             string.Create(CultureInfo.InvariantCulture, $"client-of-minority-{number}.log"), cancellation));
@@ -203,7 +204,7 @@ internal sealed class HostsChaosHost : IChaosHost
 
     private void Heal() => _network.Apply(new CutRules(Table));
 
-    /// <summary>As whoever runs silos for real does.</summary>
+    /// <summary>Restarts the silos that were declared dead, as a service manager would.</summary>
     private async Task RestartDeadAsync(int[] minority, TimeSpan lasted, Action<string> say,
         CancellationToken cancellation)
     {
@@ -213,7 +214,7 @@ internal sealed class HostsChaosHost : IChaosHost
         await RestartAsync(cancellation);
     }
 
-    /// <summary>What is committed now, every replica must have soon.</summary>
+    /// <summary>Records the commit indexes that every replica must soon reach.</summary>
     private async Task NoteCommittedAsync()
     {
         foreach (ReplicaReport replica in await _link.ReplicasAsync())

@@ -4,8 +4,8 @@ using Orleans.Raft.Chaos;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>One run, as the command line and the tests start it.</summary>
-/// <param name="Cuts">Kinds of what is done to the network; null: all.</param>
-/// <param name="Data">An empty directory; null: a new one, removed if all is well.</param>
+/// <param name="Cuts">The kinds of network faults; null for all.</param>
+/// <param name="Data">An empty directory; null for a new one, removed if all is well.</param>
 internal sealed record HostsCommand(HostsOptions Options, TimeSpan Duration, int Seed, int Clients, double Rate,
     IReadOnlyList<string>? Cuts, string? Data)
 {
@@ -15,7 +15,7 @@ internal sealed record HostsCommand(HostsOptions Options, TimeSpan Duration, int
     /// <summary>What the run did, after <see cref="RunAsync"/>.</summary>
     public ChaosResult? Result { get; private set; }
 
-    /// <returns>Whether all was well but for time.</returns>
+    /// <returns>Whether all checks passed. Recovery times are not judged here.</returns>
     /// <exception cref="NetworkException">Hosts cannot be laid out here; the message says why.</exception>
     /// <inheritdoc cref="ChaosCommand.RunAsync"/>
     public async Task<bool> RunAsync(Action<string> report, CancellationToken interrupt)

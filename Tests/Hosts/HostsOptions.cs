@@ -3,9 +3,9 @@ namespace Orleans.Raft.Hosts;
 /// <summary>The hosts of a run.</summary>
 /// <param name="Hosts">Three or five; each has a replica of every group.</param>
 /// <param name="IsIPv6">Silos are reached by their IPv6 addresses, else by their IPv4 ones.</param>
-/// <param name="Delay">Of what a host sends; zero: none.</param>
-/// <param name="CutDuration">The least; a cut lasts until it is known what it did.</param>
-/// <param name="IsVerbose">Silos say more.</param>
+/// <param name="Delay">The delay of each packet that a host sends; zero for none.</param>
+/// <param name="CutDuration">The minimum. A cut lasts until all its effects were observed.</param>
+/// <param name="IsVerbose">Whether the silos log more.</param>
 /// <param name="Database">What a database on one more host is for.</param>
 internal sealed record HostsOptions(int Hosts, bool IsIPv6, TimeSpan Delay, TimeSpan CutDuration, bool IsVerbose,
     DatabaseUse Database = DatabaseUse.None);
@@ -19,6 +19,6 @@ internal enum DatabaseUse
     /// <summary>Silos find each other by it; replicas are on their own disks.</summary>
     Clustering,
 
-    /// <summary>It has the replicas, too: silos share slots, one for each silo.</summary>
+    /// <summary>The server stores the replicas, too: silos share slots, one for each silo.</summary>
     Slots,
 }

@@ -1,10 +1,10 @@
 namespace Orleans.Raft.Hosts;
 
-/// <summary>Ways to part hosts from each other. All drop packets and tell nobody.</summary>
-/// <param name="Name">As <c>--cuts</c> has it.</param>
+/// <summary>A kind of network partition. All kinds drop packets silently.</summary>
+/// <param name="Name">Its name in <c>--cuts</c>.</param>
 /// <param name="Hears">The minority hears the majority.</param>
 /// <param name="IsHeard">The majority hears the minority.</param>
-/// <param name="ClientsReachIt">The clients of all silos still reach those of the minority.</param>
+/// <param name="ClientsReachIt">Clients that know all silos can still reach the minority.</param>
 internal sealed record CutKind(string Name, bool Hears = false, bool IsHeard = false, bool ClientsReachIt = false,
     bool IsSplit = false)
 {
@@ -23,7 +23,7 @@ internal sealed record CutKind(string Name, bool Hears = false, bool IsHeard = f
     public static IReadOnlyList<CutKind> Of(int hosts) =>
         [.. s_all.Where(kind => !kind.IsSplit || hosts >= HostsToSplit)];
 
-    /// <summary>Draws the minority, silos from 0.</summary>
+    /// <summary>Draws the silos of the minority, numbered from 0.</summary>
     public int[] Draw(int hosts, Random random)
     {
         int[] all = [.. Enumerable.Range(0, hosts)];
@@ -33,7 +33,7 @@ internal sealed record CutKind(string Name, bool Hears = false, bool IsHeard = f
 
     /// <param name="inside">Ports of the minority.</param>
     /// <param name="outside">Ports of the other silos.</param>
-    /// <param name="clients">Ports of the clients of all silos, and of what silos are clients of.</param>
+    /// <param name="clients">Ports of the clients that know all silos, and of servers that the silos use.</param>
     public CutRules Rules(string table, string[] inside, string[] outside, string[] clients)
     {
         var rules = new CutRules(table);

@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>What a cut did to the majority: the time from the cut to the end of the first call that began after it and
-/// was answered, of the slowest group.</summary>
+/// <summary>
+/// How long a cut interrupted the majority, in the slowest group. Each time runs from the cut to the first answer to a
+/// call that began after the cut.
+/// </summary>
 internal sealed record CutReport(string Kind, string Silos, TimeSpan FirstWrite, TimeSpan FirstRead)
 {
-    /// <summary>How soon the majority is to go on.</summary>
+    /// <summary>The majority must serve again within this time.</summary>
     public static readonly TimeSpan Bound = TimeSpan.FromSeconds(2);
 
     public bool IsLate => FirstWrite > Bound || FirstRead > Bound;

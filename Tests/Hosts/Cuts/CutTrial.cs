@@ -9,29 +9,29 @@ using Operation = Orleans.Raft.Linearizability.Operation;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// One cut from its beginning to after its end: what a client of all silos is told, group by group, and a client that
-/// knows only the minority. Everything both were told must be linearizable.
+/// Runs one cut and its healing. Records, for each group, the answers to clients that know all silos and to a client
+/// that knows only the minority. All answers together must be linearizable.
 /// </summary>
-/// <param name="number">Of the trial; makes its keys new.</param>
+/// <param name="number">The trial's number, which gives it new keys.</param>
 /// <param name="writer">A client of all silos.</param>
 /// <param name="reader">Another one.</param>
 /// <param name="inside">A client of the minority alone.</param>
 internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore reader, IKeyValueStore inside)
 {
-    /// <summary>What groups' keys begin with, one group each: <see cref="SplitAt"/> divides them.</summary>
+    /// <summary>The first character of a key in each of the groups that <see cref="SplitAt"/> creates.</summary>
     private const string Groups = "!@Zq";
 
     /// <summary>The silos' option --split-at.</summary>
     public const string SplitAt = "8,P,h";
 
-    /// <summary>By then what must happen has happened, however slow the machine is.</summary>
+    /// <summary>The limit of every wait. It is long enough for a slow machine.</summary>
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     private readonly History _history = new();
 
-    /// <summary>Cuts, waits until all is known, and heals.</summary>
+    /// <summary>Cuts the network, waits for all observations, and heals it.</summary>
     /// <param name="duration">How long the cut lasts at least.</param>
-    /// <param name="moves">The minority's slots; null: it has its replicas on its own disks.</param>
+    /// <param name="moves">Follows the minority's slots; null if silos keep replicas on their own disks.</param>
     /// <returns>When the majority went on: the slowest group's first write, and first read.</returns>
     /// <exception cref="ChaosException">Something is wrong.</exception>
     public async Task<(TimeSpan Write, TimeSpan Read)> RunAsync(Action cut, Action heal, TimeSpan duration,
@@ -54,7 +54,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
             Task<TimeSpan> read = SlowestAsync(readers, cutAt, "linearizable read", cancellation);
             Task away = moves?.AwayAsync(cutAt) ?? Task.CompletedTask;
             await Task.WhenAll(refused, written, read, away);
-            // A silo that has found out that its slots are elsewhere ends, and tells nothing any more.
+            // A silo exits when it learns that its slots have moved, so it can no longer answer.
             if (moves is null) await FindInsideAsync();
             TimeSpan left = duration - Stopwatch.GetElapsedTime(cutAt);
             if (left > TimeSpan.Zero) await Task.Delay(left, cancellation);
@@ -108,7 +108,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
         }
     }
 
-    /// <summary>What the minority answers is wrong, whatever it is.</summary>
+    /// <summary>Checks that the minority answers none of these calls.</summary>
     private static async Task RefuseAllAsync(GroupProbe[] probes)
     {
         string?[] reasons = await Task.WhenAll(probes.Select(probe => probe.CallAsync()));
@@ -118,8 +118,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
                 + "reads that were asked of it after the cut");
     }
 
-    /// <summary>That it refuses says something only if it can be reached: what it has, it tells who asks for no more.
-    /// </summary>
+    /// <summary>Checks by stale reads that the minority can be reached. Otherwise its refusals prove nothing.</summary>
     private async Task FindInsideAsync()
     {
         try

@@ -7,17 +7,18 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>What becomes of the slots of silos that are cut off: the others take them over, each from its database, and
-/// give some back when those silos are there again.</summary>
+/// <summary>
+/// Follows the slots of silos that are cut off. The other silos take each slot over from its database, and give some
+/// back when the cut-off silos return.
+/// </summary>
 /// <param name="minority">The silos that are cut off, from 0.</param>
-/// <param name="findProblemsAsync">What keeps the replicas of any group from following one leader; none: all
-/// do.</param>
+/// <param name="findProblemsAsync">Lists the groups whose replicas do not all follow one leader.</param>
 internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] minority,
     Func<Task<IReadOnlyList<string>>> findProblemsAsync, Action<string> say, CancellationToken cancellation)
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Waits until every silo has a slot, so that a cut takes one away from whomever it hits.</summary>
+    /// <summary>Waits until every silo has a slot, so that a cut of any silo moves a slot.</summary>
     public static Task EvenAsync(SlotLayout layout, int count, CancellationToken cancellation) => UntilAsync(
         "not every silo has a slot",
         async () => (await layout.HoldersAsync()).Values.Distinct().Count() == count ? null : "", cancellation);
@@ -45,8 +46,10 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
             + $"{Stopwatch.GetElapsedTime(cutAt).TotalMilliseconds:0} ms after the cut"));
     }
 
-    /// <summary>Waits until the silos that were cut off find themselves taken for dead, and end; and starts them anew, as
-    /// whoever runs silos for real does.</summary>
+    /// <summary>
+    /// Waits until the cut-off silos learn that they were declared dead and exit. Then restarts them, as a service
+    /// manager would.
+    /// </summary>
     public async Task BackAsync()
     {
         await UntilAsync("a silo that the others took for dead goes on",
@@ -56,7 +59,7 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
         say("the silos that were cut off had ended, and were started anew");
     }
 
-    /// <param name="whyNotAsync">Null as soon as it is so.</param>
+    /// <param name="whyNotAsync">Says why the condition does not hold yet; null once it holds.</param>
     private static async Task UntilAsync(string failure, Func<Task<string?>> whyNotAsync,
         CancellationToken cancellation)
     {

@@ -4,23 +4,22 @@ using System.Text;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// What the bridge drops without a word: no answer tells a sender that nothing arrives. Hosts still find each other's
-/// hardware addresses, as a router between them would answer for its own: otherwise a sender would soon be told that
-/// there is no way.
+/// Rules by which the bridge silently drops packets. Hosts can still resolve each other's hardware addresses, just as a
+/// router between them would still answer. Otherwise a sender would soon learn that there is no route.
 /// </summary>
-/// <param name="table">Of nft; it holds these rules and no others.</param>
+/// <param name="table">The nft table. It holds only these rules.</param>
 internal sealed class CutRules(string table)
 {
     private readonly List<string> _rules = [];
 
-    /// <summary>Nothing arrives that one of some ports sends to one of others.</summary>
+    /// <summary>Drops all packets from one set of ports to another.</summary>
     public CutRules Cut(IEnumerable<string> from, IEnumerable<string> to)
     {
         _rules.Add($"iifname {Set(from)} oifname {Set(to)} drop");
         return this;
     }
 
-    /// <summary>So many of a hundred packets between some ports and all others are lost.</summary>
+    /// <summary>Drops a percentage of the packets between the given ports and all others.</summary>
     public CutRules Lose(IEnumerable<string> ports, int percent)
     {
         string random = string.Create(CultureInfo.InvariantCulture, $"numgen random mod 100 < {percent} drop");
@@ -30,7 +29,7 @@ internal sealed class CutRules(string table)
         return this;
     }
 
-    /// <summary>The rules as a file for nft, which takes all of it or nothing.</summary>
+    /// <summary>The rules as a file for nft, which applies it atomically.</summary>
     public override string ToString()
     {
         var text = new StringBuilder($"table bridge {table}\ndelete table bridge {table}\n");

@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// A link between two namespaces that passes frames on by itself, and those of the one end later: two TAP devices, and
-/// threads that read the one and write the other. The devices go with this process.
+/// A link between two namespaces that delays frames in one direction. It consists of two TAP devices and threads that
+/// copy frames between them. The devices disappear when this process ends.
 /// </summary>
 internal sealed class DelayedLink : IDisposable
 {
@@ -38,7 +38,7 @@ internal sealed class DelayedLink : IDisposable
         return link;
     }
 
-    /// <summary>To be called when the devices' namespaces are gone: that ends what reads them.</summary>
+    /// <summary>Call this after the devices' namespaces were removed, which ends the reading threads.</summary>
     public void Dispose()
     {
         _underWay.CompleteAdding();

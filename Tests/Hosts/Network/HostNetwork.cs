@@ -5,10 +5,9 @@ using System.Net;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// Hosts as network namespaces, each with one link to a bridge, which is in a namespace of its own, so that the
-/// machine's own network has no part in it. Each has an IPv4 and an IPv6 address. Names hold the number of this
-/// process; a shell that holds on to a pipe from here removes everything, also what runs there, however this process
-/// ends.
+/// Simulates hosts as network namespaces, each with an IPv4 address, an IPv6 address and one link to a bridge. The
+/// bridge has its own namespace, so the machine's network is not involved. The names contain this process's id. However
+/// this process ends, a shell that watches a pipe from it removes the namespaces and the processes in them.
 /// </summary>
 internal sealed class HostNetwork : IDisposable
 {
@@ -16,8 +15,10 @@ internal sealed class HostNetwork : IDisposable
     private const string Link = "eth0";
     private const string Bridge = "bridge0";
 
-    /// <summary>Ends what runs in the namespaces whose names begin so, then removes them; their links and rules go with
-    /// them. Another run may do the same at the same time: what counts is that they are gone.</summary>
+    /// <summary>
+    /// Kills the processes in the namespaces with a given prefix, then removes the namespaces with their links and
+    /// rules. Another run may do the same concurrently, so the script fails only if a namespace remains.
+    /// </summary>
     private const string RemoveScript = """
         for name in $(ip netns list | cut -d ' ' -f 1 | grep "^$1"); do
             for process in $(ip netns pids "$name" 2>/dev/null); do kill -9 "$process" 2>/dev/null; done
@@ -59,8 +60,8 @@ internal sealed class HostNetwork : IDisposable
     }
 
     /// <param name="hosts">How many, numbered from 1.</param>
-    /// <param name="delay">Of what a host sends; zero: none.</param>
-    /// <param name="say">Is told how delays are made.</param>
+    /// <param name="delay">The delay of each packet that a host sends; zero for none.</param>
+    /// <param name="say">Receives a line that says how the delay is implemented.</param>
     /// <exception cref="NetworkException">It is not possible here; the message says why.</exception>
     public static HostNetwork Create(int hosts, TimeSpan delay, Action<string> say)
     {
@@ -89,7 +90,7 @@ internal sealed class HostNetwork : IDisposable
         }
     }
 
-    /// <summary>What a process on a host starts with: goes there, then runs the command that follows.</summary>
+    /// <summary>A command prefix that runs a program on a host.</summary>
     public IReadOnlyList<string> Entrance(int host) => ["ip", "netns", "exec", NameOf(host)];
 
     /// <summary>Runs work on a host: sockets that it opens are the host's.</summary>
@@ -101,7 +102,7 @@ internal sealed class HostNetwork : IDisposable
     public static IPAddress AddressOf(int host, bool isIPv6) =>
         IPAddress.Parse(isIPv6 ? $"fd77::{host}" : $"10.77.0.{host}");
 
-    /// <summary>Puts rules in force, instead of those before.</summary>
+    /// <summary>Replaces the current rules.</summary>
     public void Apply(CutRules rules) => Tool.Run("ip", rules.ToString(), "netns", "exec", Hub, "nft", "-f", "-");
 
     public void Dispose()
@@ -158,8 +159,10 @@ internal sealed class HostNetwork : IDisposable
         new ProcessStartInfo("sh", ["-c", KeeperScript, "sh", prefix]) { RedirectStandardInput = true })
         ?? throw new NetworkException("sh cannot be started");
 
-    /// <summary>A keeper that was killed, or a machine that was, leaves namespaces behind, whose names tell whose they
-    /// were.</summary>
+    /// <summary>
+    /// Removes namespaces that were left behind by a killed keeper or a machine crash. Their names show which process
+    /// owned them.
+    /// </summary>
     private static void RemoveLeftovers()
     {
         var dead = new HashSet<string>();

@@ -8,7 +8,7 @@ internal static partial class NetworkSpace
 {
     private const int Network = 0x4000_0000; // CLONE_NEWNET
 
-    /// <summary>Runs work on a thread that goes into the namespace and does not come back.</summary>
+    /// <summary>Runs work on a new thread that enters the namespace and ends there.</summary>
     /// <exception cref="NetworkException">It failed.</exception>
     public static T Run<T>(string name, Func<T> work)
     {
@@ -22,7 +22,7 @@ internal static partial class NetworkSpace
                 if (Enter(target, Network) < 0) throw new IOException($"setns: {Marshal.GetLastPInvokeErrorMessage()}");
                 result = work();
             }
-#pragma warning disable CA1031 // Whatever it is, the thread that waits tells it.
+#pragma warning disable CA1031 // The waiting thread reports every exception.
             catch (Exception problem)
 #pragma warning restore CA1031
             {

@@ -4,8 +4,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>TAP devices, as <c>/dev/net/tun</c> makes them: what a namespace sends is read, what is written it
-/// receives.</summary>
+/// <summary>
+/// TAP devices from <c>/dev/net/tun</c>. A read returns a frame that the namespace sent, and a write delivers a frame
+/// to it.
+/// </summary>
 internal static partial class TapDevice
 {
     private const string Clone = "/dev/net/tun";
@@ -29,11 +31,11 @@ internal static partial class TapDevice
     });
 
     /// <summary>Waits for a frame.</summary>
-    /// <returns>Its length; nothing or less if the device is gone.</returns>
+    /// <returns>Its length; zero or less if the device is gone.</returns>
     public static int Read(SafeFileHandle device, byte[] buffer) =>
         (int)ReadFrame(device, buffer, (nuint)buffer.Length);
 
-    /// <summary>A frame that the device does not take, as while it is down, is lost.</summary>
+    /// <summary>Writes a frame. It is lost if the device refuses it, for example while the device is down.</summary>
     public static void Write(SafeFileHandle device, byte[] frame) => WriteFrame(device, frame, (nuint)frame.Length);
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]

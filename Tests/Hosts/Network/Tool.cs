@@ -7,11 +7,11 @@ namespace Orleans.Raft.Hosts;
 internal static class Tool
 {
     /// <returns>What it printed.</returns>
-    /// <exception cref="NetworkException">It cannot be started, or failed; the message has its words.</exception>
+    /// <exception cref="NetworkException">It cannot be started, or failed; the message quotes its errors.</exception>
     public static string Run(string program, string input, params string[] arguments)
     {
         using Process process = Start(program, arguments);
-        // What it says is read while it reads: neither waits for the other.
+        // Read the output while writing the input, so that neither side blocks the other.
         Task<string> errors = process.StandardError.ReadToEndAsync();
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         try
@@ -21,7 +21,7 @@ internal static class Tool
         }
         catch (IOException)
         {
-            // It ended early; why, it says itself.
+            // The program ended early. Its error output says why.
         }
         process.WaitForExit();
         if (process.ExitCode != 0)
