@@ -68,7 +68,7 @@ public sealed class SiloCluster : IDisposable
     public int Join()
     {
         if (_silos.Count == _seats.Count)
-            throw new InvalidOperationException($"There are {_seats.Count} silos, and seats for no more.");
+            throw new InvalidOperationException($"There are {_seats.Count} silos, and there is no seat for another.");
         _silos.Add(null);
         Start(_silos.Count - 1);
         return _silos.Count - 1;
