@@ -22,10 +22,10 @@ public sealed class Answer
     /// <summary>The rows of a scan, in the order returned.</summary>
     public IReadOnlyList<KeyValuePair<string, string>>? Rows { get; }
 
-    /// <summary>A get's value; null: none.</summary>
+    /// <summary>A get's value; null if the key was missing.</summary>
     public static Answer Found(string? value) => new(true, value, null);
 
-    /// <summary>A compare-and-set was not applied and found <paramref name="current"/>; null: none.</summary>
+    /// <summary>A compare-and-set was not applied and found <paramref name="current"/>; null for no value.</summary>
     public static Answer Mismatch(string? current) => new(false, current, null);
 
     /// <summary>A scan's rows in the order given.</summary>

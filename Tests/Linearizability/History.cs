@@ -69,7 +69,7 @@ public sealed class History
         {
             HistoryEntry entry = Open(id);
             if (!answer.Fits(entry.Operation.Kind))
-                throw new ArgumentException($"This is no answer to {entry.Operation}.", nameof(answer));
+                throw new ArgumentException($"The answer does not fit {entry.Operation}.", nameof(answer));
             _entries[id] = entry with
             {
                 Outcome = OperationOutcome.Answered, Answer = answer, Returned = _sequence++, ReturnedAt = now,

@@ -31,8 +31,11 @@ public sealed record LinearizabilityResult(IReadOnlyList<PartVerdict> Parts)
 /// <param name="Operations">The number of answered operations and of writes with unknown outcome.</param>
 /// <param name="Order">An order that explains all answers, or else the longest order found before
 /// <paramref name="Misfit"/>. It holds operations of unknown outcome only where they are needed.</param>
-/// <param name="Misfit">The operation that fits nowhere; null: the part is linearizable.</param>
-/// <param name="Possible">What the misfit's keys could have held at its end, as far as any later answer tells.</param>
+/// <param name="Misfit">The operation that fits nowhere; null if the part is linearizable.</param>
+/// <param name="Possible">
+/// The values that the misfit's keys could have held when it returned. Values that no later answer shows are not told
+/// apart.
+/// </param>
 /// <param name="States">Configurations visited.</param>
 public sealed record PartVerdict(string Partition, IReadOnlyList<string> Keys, int Operations,
     IReadOnlyList<HistoryEntry> Order, HistoryEntry? Misfit, IReadOnlyList<string> Possible, long States);

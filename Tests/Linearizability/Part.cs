@@ -32,7 +32,7 @@ internal sealed record Part(string Partition, IReadOnlyList<string> Keys, IReadO
         var members = new SortedDictionary<string, List<HistoryEntry>>(StringComparer.Ordinal);
         for (int i = 0; i < entries.Count; i++)
         {
-            if (owners[i] is not { } owner) continue; // A scan of nothing that found nothing.
+            if (owners[i] is not { } owner) continue; // The scan covers no known key and found no rows.
             string root = Root(parents, owner);
             if (!members.TryGetValue(root, out List<HistoryEntry>? list)) members[root] = list = [];
             list.Add(entries[i]);

@@ -11,8 +11,8 @@ namespace Orleans.Raft.Linearizability;
 /// <list type="number">
 /// <item><b>Late.</b> An operation takes effect only in a sequence that ends with the one whose return is due: what
 /// comes after that one can as well wait for the next return (Lowe's just-in-time linearization).</item>
-/// <item><b>Dead values.</b> A value that no answer still to come shows, nor any value that can grow from it, is
-/// <see cref="ValueGraph.Dead"/>, like all others of the kind: they allow the same answers, none.</item>
+/// <item><b>Dead values.</b> A value is <see cref="ValueGraph.Dead"/> if no later answer shows it or a value that can
+/// grow from it. All dead values count as one, because none of them explains any answer.</item>
 /// <item><b>Unknown writes come just before an operation that needs them.</b> A write of unknown outcome has no return,
 /// so it may move later, past all operations that do not touch its key, and may be left out. Followed by a write that
 /// overwrites it, it is left out: nobody saw it. Followed by a read, an applied compare-and-set or an append, it stays
@@ -20,11 +20,11 @@ namespace Orleans.Raft.Linearizability;
 /// end in the value needed, before an append in one from which the append leads to a value that is not dead: otherwise
 /// the block is left out, since a dead value allows nothing that another does not allow. A block never passes one value
 /// twice: what lies between is left out. A put or delete begins its block.</item>
-/// <item><b>Unknown writes that do the same are interchangeable</b>, and those invoked may all be used from then on, so
-/// it is enough to count them; the oldest goes first. An unspent one need not be used, so of two configurations that
-/// differ only in what they spent, one that spent no more of any is enough. Nor is one needed that spent a delete where
-/// another spent a compare-and-set that removes the key (or a put where another exchanged for the same value): the
-/// delete that is left does all that the compare-and-set could.</item>
+/// <item><b>Unknown writes with the same effect are interchangeable.</b> Each may be used at any time after its
+/// invocation, so it is enough to count them; the oldest goes first. An unspent write need not be used. So if two
+/// configurations differ only in the writes that they spent, and one spent no more of any class, the other is dropped.
+/// A configuration is also dropped if it spent a put or delete where another spent a compare-and-set with the same
+/// result: the put or delete that is left can do all that the compare-and-set could.</item>
 /// <item><b>Reads at once.</b> A read in flight whose answer fits the present state is taken at once: an order in which
 /// it comes later stays right with the read moved here, as it changes nothing.</item>
 /// <item><b>Dead writes.</b> A write in flight that can only leave a dead value is taken just before a write that
@@ -92,7 +92,7 @@ internal sealed class Search
         _slotCount = Math.Max(_slotCount, slot + 1);
     }
 
-    /// <returns>Returns false if no order explains the operation.</returns>
+    /// <returns>False if no order explains the operation.</returns>
     private bool Return(int entry)
     {
         _dueSlot = _slotOf[entry];

@@ -8,8 +8,8 @@ namespace Orleans.Raft.Linearizability;
 /// answer can be explained before the next put or delete. All those others are one: <see cref="Dead"/>.
 /// </summary>
 /// <remarks>
-/// The texts observed are sorted, so a prefix of some of them is the number of the first row that has it, and its
-/// length; two prefixes are equal if and only if both numbers are. Appending compares the suffix alone. Only values
+/// The observed texts are sorted into rows. A prefix is stored as two numbers: the first row that starts with it, and
+/// its length. Two prefixes are equal if and only if both numbers are. Appending compares the suffix alone. Only values
 /// that writes can produce are in the graph.
 /// </remarks>
 internal sealed class ValueGraph
@@ -67,7 +67,7 @@ internal sealed class ValueGraph
     /// <summary>The value after appending a suffix.</summary>
     public int Append(int node, int suffix) => _appends.GetValueOrDefault((node, suffix), Dead);
 
-    /// <summary>All pairs of values that matter between which a suffix leads.</summary>
+    /// <summary>The pairs of values that matter where appending the suffix turns one into the other.</summary>
     public IReadOnlyList<(int From, int To)> EdgesOf(int suffix) => _edgesOfSuffix[suffix];
 
     /// <summary>An answer at this position, or an operation that may happen until then, needs the value.</summary>
@@ -89,7 +89,7 @@ internal sealed class ValueGraph
             if (_needed[node] >= 0) open.Enqueue(node, -(long)_needed[node]);
         while (open.TryDequeue(out int node, out long priority))
         {
-            if (-priority != _needed[node]) continue; // Raised since.
+            if (-priority != _needed[node]) continue; // The need was raised after this was queued.
             foreach (var (from, until) in _incoming[node])
             {
                 int needed = Math.Min(until, _needed[node]);

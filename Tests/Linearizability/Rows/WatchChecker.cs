@@ -1,6 +1,8 @@
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>The changes that a watcher received from one start to the next. Resuming by a token is no start.</summary>
+/// <summary>
+/// The changes that a watcher received from one start to the next. Resuming by a token does not count as a start.
+/// </summary>
 /// <param name="Started">When the start arrived.</param>
 public sealed record WatchPeriod(long Started, IReadOnlyList<RowObservation> Changes);
 
