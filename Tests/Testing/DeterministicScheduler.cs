@@ -7,19 +7,19 @@ namespace Orleans.Raft.Testing;
 /// Tasks may be queued from any thread, but a run is repeatable only if all of them come from tasks of this scheduler
 /// or of its lanes.
 /// </summary>
-/// <param name="seed">Null: oldest first.</param>
+/// <param name="seed">Null to run the oldest task first.</param>
 public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
 {
     private readonly Lock _lock = new();
 
-    // Invariant: what is before _first has run; with a seed _first stays 0.
+    // Invariant: the tasks before _first have run; with a seed _first stays 0.
     private readonly List<QueuedTask> _queue = [];
     private readonly Random? _random = seed is { } value ? new Random(value) : null;
     private int _first;
     private bool _running;
 
     /// <summary>A task can only be executed by the scheduler it was queued to.</summary>
-    /// <param name="Lane">Null: this scheduler itself.</param>
+    /// <param name="Lane">Null for a task of this scheduler itself.</param>
     private readonly record struct QueuedTask(NodeScheduler? Lane, Task Task);
 
     public override int MaximumConcurrencyLevel => 1;
@@ -83,12 +83,14 @@ public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
     /// <summary>Starts work here without running it.</summary>
     public Task<T> Start<T>(Func<Task<T>> work) => StartedWork.On(this, work);
 
-    /// <summary>Runs work to its end; throws what it throws, or if nothing is left to run and it has not
-    /// ended.</summary>
+    /// <summary>
+    /// Runs work to its end and rethrows its exception. Also throws if the work is stuck with no task left to run.
+    /// </summary>
     public void Run(Func<Task> work) => Complete(Start(work));
 
-    /// <summary>Runs work to its end; throws what it throws, or if nothing is left to run and it has not
-    /// ended.</summary>
+    /// <summary>
+    /// Runs work to its end and rethrows its exception. Also throws if the work is stuck with no task left to run.
+    /// </summary>
     public T Run<T>(Func<Task<T>> work)
     {
         Task<T> task = Start(work);

@@ -13,7 +13,7 @@ public sealed class NodeClock : TimeProvider
     private double _rate = 1;
     private TimeSpan _wallShift;
 
-    // Local time at a moment of true time; from there on it goes by the rate.
+    // A moment of true time, and the local time at that moment. Local time advances from there at the rate.
     private long _trueBase;
     private long _localBase;
 
@@ -80,7 +80,7 @@ public sealed class NodeClock : TimeProvider
         foreach (NodeTimer timer in _timers.Values) timer.Arm();
     }
 
-    /// <summary>The first moment of true time at which this clock shows at least that.</summary>
+    /// <summary>The first moment of true time at which this clock shows at least the given time.</summary>
     private long TrueTimeOf(long local)
     {
         long due = _trueBase + (long)Math.Ceiling((local - _localBase) / _rate);
@@ -93,10 +93,10 @@ public sealed class NodeClock : TimeProvider
         private bool _disposed;
         private bool _queued;
 
-        // By the node's clock.
+        // The due time on the node's clock.
         private long _due;
 
-        // 0: once.
+        // 0 if the timer fires only once.
         private long _periodTicks;
 
         public void Arm() => clock._time.Set(this, clock.TrueTimeOf(_due));
@@ -106,7 +106,7 @@ public sealed class NodeClock : TimeProvider
             long now = clock.GetTimestamp();
             if (now < _due)
             {
-                // Rounding: a tick is missing.
+                // Rounding made the timer fire a tick early.
                 clock._time.Set(this, clock._time.GetTimestamp() + 1);
                 return;
             }

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What a simulated process has from its start to its crash.</summary>
+/// <summary>The state of a simulated process from its start to its crash.</summary>
 internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock clock)
 {
     private ITimer? _ticker;

@@ -8,7 +8,7 @@ public sealed class NodeScheduler : TaskScheduler
 {
     private readonly DeterministicScheduler _owner;
 
-    // What piled up while paused, oldest first.
+    // The tasks that wait while the lane is paused, oldest first.
     private List<Task> _held = [];
 
     private bool _hasRun;
@@ -31,7 +31,7 @@ public sealed class NodeScheduler : TaskScheduler
     internal void Post(Action<object?> action, object? state) =>
         Task.Factory.StartNew(action, state, CancellationToken.None, TaskCreationOptions.None, this);
 
-    /// <summary>For a node of a cluster: <see cref="StoreCluster.Pause"/>.</summary>
+    /// <summary>Pauses this lane. To pause a node of a cluster, use <see cref="StoreCluster.Pause"/>.</summary>
     public void Pause()
     {
         if (IsPaused || IsDiscarded) return;

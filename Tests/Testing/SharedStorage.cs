@@ -10,13 +10,13 @@ public sealed class SharedStorage(INodeStorage inner) : INodeStorage
 {
     private readonly List<TaskCompletionSource> _waiting = [];
 
-    /// <summary>Whether questions wait until <see cref="Answer"/>; else they are answered at once.</summary>
+    /// <summary>Whether confirmations wait until <see cref="Answer"/>; else they are answered at once.</summary>
     public bool HoldsQuestions { get; set; }
 
-    /// <summary>Whether another process has it by now.</summary>
+    /// <summary>Whether another process has opened the storage.</summary>
     public bool IsTaken { get; set; }
 
-    /// <summary>How often it was asked.</summary>
+    /// <summary>How many confirmations were requested.</summary>
     public int Questions { get; private set; }
 
     public bool NeedsConfirming => true;
@@ -47,7 +47,7 @@ public sealed class SharedStorage(INodeStorage inner) : INodeStorage
         if (IsTaken) throw new FencedException("Another process has opened this storage.");
     }
 
-    /// <summary>Answers all that wait, each by what is true now.</summary>
+    /// <summary>Completes all waiting confirmations. They fail if the storage has been taken by now.</summary>
     public void Answer()
     {
         foreach (TaskCompletionSource answer in _waiting) answer.SetResult();

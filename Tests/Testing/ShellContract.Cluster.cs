@@ -88,7 +88,7 @@ public abstract partial class ShellContract
         double p50 = root.GetProperty("p50_ms").GetDouble();
         double p99 = root.GetProperty("p99_ms").GetDouble();
         double p999 = root.GetProperty("p999_ms").GetDouble();
-        // Also what ended after the measured time counts here.
+        // The latencies include operations that ended after the measured time.
         Assert.True(p50 <= p99 && p99 <= p999 && p999 > 0, output);
         Assert.Equal(0, root.GetProperty("errors").GetInt64());
         long operations = root.GetProperty("operations").GetInt64();

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What the shell does, the same on every host. The tests are spread over several files by subject.</summary>
+/// <summary>
+/// Shell behaviour that must be the same on every host. The tests are spread over several files by subject.
+/// </summary>
 public abstract partial class ShellContract : ShellTests
 {
     [Theory]

@@ -135,7 +135,7 @@ public abstract partial class ShellContract
         await ExpectAsync([$"put k --file {PathOf("value")}"], "OK");
         Assert.Equal(value, (await RunBytesAsync("get k --raw"u8.ToArray())).Output);
 
-        // Standard input, behind the line that asks for it.
+        // The value comes from standard input, after the line with the command.
         Assert.Equal("OK\n"u8.ToArray(), (await RunBytesAsync([.. "put l --cf lock --file -\n"u8, .. value])).Output);
         Assert.Equal(value, (await RunBytesAsync("get l --raw --cf lock"u8.ToArray())).Output);
 

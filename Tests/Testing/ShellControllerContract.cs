@@ -3,8 +3,10 @@ using Xunit;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What the shell makes of the cluster's controller, the same on every host. Each test has a cluster of its
-/// own, of three nodes and four groups or more.</summary>
+/// <summary>
+/// Tests the shell's controller commands on every host. Each test has a cluster of its own, of three nodes and four
+/// groups or more.
+/// </summary>
 public abstract class ShellControllerContract : ShellTests
 {
     [Fact]
@@ -125,7 +127,7 @@ public abstract class ShellControllerContract : ShellTests
         [.. (await LinesAsync("nodes")).Select(line => Field(line, "state"))];
 }
 
-/// <summary>What the shell makes of splits, the same on every host. Each test has a cluster of its own.</summary>
+/// <summary>Tests the shell's split commands on every host. Each test has a cluster of its own.</summary>
 public abstract class ShellSplitContract : ShellTests
 {
     [Fact]
@@ -151,8 +153,9 @@ public abstract class ShellSplitContract : ShellTests
         .Replace("\"", "\\\"", StringComparison.Ordinal);
 }
 
-/// <summary>What the shell makes of merges, the same on every host. Each test has a cluster of its own, of four groups or
-/// more.</summary>
+/// <summary>
+/// Tests the shell's merge command on every host. Each test has a cluster of its own, of four groups or more.
+/// </summary>
 public abstract class ShellMergeContract : ShellTests
 {
     [Fact]
@@ -175,7 +178,7 @@ public abstract class ShellMergeContract : ShellTests
         Assert.Equal((Field(before[1], "start"), Field(before[2], "end")),
             (Field(after[1], "start"), Field(after[1], "end")));
         Assert.Contains(after[1].Split(' ')[1], new[] { left, right });
-        // Repeated, as after an answer that got lost, it takes in no third group.
+        // Repeating the command, as after a lost answer, must not merge a third group.
         await RunJobAsync($"merge {left} --with {right}");
         Assert.Equal(after.Length, (await LinesAsync("groups")).Length);
     }

@@ -3,8 +3,10 @@ using Xunit;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What the shell says when calls take too long, on a host whose calls end after a second or two. Commands that
-/// are to succeed are repeated until they do.</summary>
+/// <summary>
+/// Tests the shell's errors when calls take too long, on a host whose calls end after a second or two. Commands that
+/// are to succeed are repeated until they do.
+/// </summary>
 public abstract class ShellDeadlineContract : ShellTests
 {
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(3);

@@ -100,7 +100,7 @@ public abstract class ShellTests : IAsyncLifetime
     protected async Task<string[]> NodesAsync() =>
         [.. (await Host.Administration.GetStatusAsync()).Nodes.Select(node => node.Node.Value)];
 
-    /// <summary>What a command that succeeds prints.</summary>
+    /// <summary>Runs a command that must succeed, and returns its output lines.</summary>
     protected async Task<string[]> LinesAsync(string command)
     {
         (string output, int exitCode) = await RunAsync(command);

@@ -69,7 +69,7 @@ internal sealed class SimulatedContent
         Length = _durableLength;
     }
 
-    /// <summary>What is on the platter.</summary>
+    /// <summary>Returns the bytes that would survive a crash.</summary>
     public byte[] ReadDurable()
     {
         byte[] bytes = new byte[_durableLength];

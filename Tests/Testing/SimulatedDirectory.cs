@@ -23,7 +23,7 @@ internal sealed class SimulatedDirectory
     /// <summary>The file there; null if there is none.</summary>
     public SimulatedContent? Find(string path) => _current.GetValueOrDefault(path);
 
-    /// <summary>Whether there is a file or directory; the root always is.</summary>
+    /// <summary>Whether a file or directory exists. The root always exists.</summary>
     public bool Exists(string path) => path.Length == 0 || _current.ContainsKey(path);
 
     public IReadOnlyList<string> List(string directory) =>
@@ -60,13 +60,13 @@ internal sealed class SimulatedDirectory
         }
         _unflushed.Clear();
         foreach (SimulatedContent content in contents) content.Crash(loss, random);
-        // What is in a lost directory is lost.
+        // A lost directory takes its files with it.
         foreach (string path in _durable.Keys.Where(path => !IsReachable(path)).ToArray()) _durable.Remove(path);
         _current = _durable;
         _durable = new SortedDictionary<string, SimulatedContent?>(_current, StringComparer.Ordinal);
     }
 
-    /// <summary>Nothing is left.</summary>
+    /// <summary>Removes all files and directories.</summary>
     public void Clear()
     {
         _unflushed.Clear();

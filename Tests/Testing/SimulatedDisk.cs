@@ -35,16 +35,20 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     /// <summary>How many operations failed because of <see cref="FailNext"/>.</summary>
     public long FailedOperations { get; private set; }
 
-    /// <summary>How many bytes files may still grow; null: no limit.</summary>
+    /// <summary>How many bytes files may still grow; null for no limit.</summary>
     public long? FreeBytes { get; set; }
 
-    /// <summary>The size that the disk reports, and that all its files together cannot exceed; null: unknown.</summary>
+    /// <summary>
+    /// The size that the disk reports, and that all its files together cannot exceed; null if unknown.
+    /// </summary>
     public long? TotalBytes { get; set; }
 
     private long UsedBytes => _names.Files.Sum(path => (long)Existing(path).Length);
 
-    /// <summary>Called for each operation on a file; the operation completes when it does. A flush takes effect only
-    /// then.</summary>
+    /// <summary>
+    /// Called for each operation on a file. The operation completes when the returned task does, and a flush takes
+    /// effect only then.
+    /// </summary>
     public Func<DiskOperation, ValueTask>? Latency { get; set; }
 
     /// <summary>Called before each operation that changes something.</summary>
@@ -59,7 +63,9 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         }
     }
 
-    /// <summary>Lets so many operations through; from then on every one fails until <see cref="Crash"/>.</summary>
+    /// <summary>
+    /// Lets the given number of operations through; from then on every one fails until <see cref="Crash"/>.
+    /// </summary>
     public void PowerOffAfter(long operations)
     {
         lock (_lock) _offAt = Operations + operations;
@@ -99,8 +105,10 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         ReleaseFlushes();
     }
 
-    /// <summary>Writes and flushes take that long from now on, drawn from the disk's seed; not longer than a moment if
-    /// <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.</summary>
+    /// <summary>
+    /// Gives later writes and flushes a latency in the given range, drawn from the disk's seed. They have none if
+    /// <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.
+    /// </summary>
     public void SlowDown(VirtualTime time, TimeSpan least, TimeSpan most)
     {
         if (most == TimeSpan.Zero)
@@ -120,7 +128,9 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         lock (_lock) _denied.Add(pathPrefix);
     }
 
-    /// <summary>Fails the next operation of that kind on a path that contains that part; it has no effect.</summary>
+    /// <summary>
+    /// Makes the next operation of the given kind fail without effect, if its path contains the given text.
+    /// </summary>
     public void FailNext(DiskOperationKind kind, string pathPart = "", DiskFailure failure = DiskFailure.Io)
     {
         lock (_lock) _failures.Add((kind, pathPart, failure));
@@ -132,8 +142,9 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         lock (_lock) _failures.Clear();
     }
 
-    /// <summary>Flushes of files whose path contains that part take no effect and do not complete until
-    /// released.</summary>
+    /// <summary>
+    /// Flushes of files whose path contains the given text take no effect and do not complete until released.
+    /// </summary>
     public void HangFlushes(string pathPart = "")
     {
         lock (_lock)
@@ -298,7 +309,9 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     internal static DiskException Failure(DiskFailure failure, string operation, string path) =>
         DiskErrors.Describe(failure, operation, path, $"simulated {failure}", null);
 
-    /// <summary>Runs under the lock whatever an open file does; fails if it was opened before the last crash.</summary>
+    /// <summary>
+    /// Runs an operation of an open file under the lock. Fails if the file was opened before the last crash.
+    /// </summary>
     internal T WithFile<T>(long life, DiskOperation operation, Func<T> action)
     {
         lock (_lock)

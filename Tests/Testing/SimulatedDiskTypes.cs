@@ -1,7 +1,6 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>What a disk is asked to do. Only those that change something, or make it durable, count as
-/// operations.</summary>
+/// <summary>The kinds of disk operations. Only those that change something or make it durable are counted.</summary>
 public enum DiskOperationKind
 {
     CreateDirectory,
@@ -24,10 +23,11 @@ public enum CrashLoss
     /// <summary>The machine dies, and all of it is lost.</summary>
     Everything,
 
-    /// <summary>The machine dies, and any of it is lost, sector by sector and name by name, drawn from the disk's seed:
-    /// writes are torn.</summary>
+    /// <summary>
+    /// The machine dies. The disk's seed decides which unflushed sectors and names are lost, so writes can be torn.
+    /// </summary>
     Random,
 
-    /// <summary>Only the process dies: all of it is still to be read, and still not flushed.</summary>
+    /// <summary>Only the process dies. Unflushed data stays readable, and stays unflushed.</summary>
     Nothing,
 }

@@ -60,14 +60,13 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
     /// </summary>
     public Action<NodeName, NodeName, ReadOnlyMemory<byte>>? Sent { get; set; }
 
-    /// <summary>As <see cref="Sent"/>, for the earlier of two processes of a node, of which <see cref="Sent"/> does not
-    /// hear.</summary>
+    /// <summary>Called instead of <see cref="Sent"/> for frames from the earlier of a node's two processes.</summary>
     public Action<NodeName, ReadOnlyMemory<byte>>? SentByEarlier { get; set; }
 
-    /// <summary>Hears of every delivery, in order.</summary>
+    /// <summary>Called for every delivery, in order.</summary>
     public Action<NodeName, NodeName, ReadOnlyMemory<byte>>? Observed { get; set; }
 
-    /// <summary>Looks at a frame before it is sent; false loses it.</summary>
+    /// <summary>Called before a frame is sent. The frame is lost if this returns false.</summary>
     public Func<NodeName, NodeName, ReadOnlyMemory<byte>, bool>? Filter { get; set; }
 
     /// <summary>The network as one life of a node sees it, until that is detached.</summary>
@@ -84,9 +83,11 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
         if (_links.Remove(node, out Link? link)) link.IsDead = true;
     }
 
-    /// <summary>A second process of a node is to begin while the first goes on.</summary>
+    /// <summary>Keeps a node's first process connected while a second one starts.</summary>
     /// <param name="following">Frames of these nodes go to the first until <see cref="Guide"/>.</param>
-    /// <param name="isParted">Until then these hear only the first, and all others only the second.</param>
+    /// <param name="isParted">
+    /// Whether those nodes hear only the first process until then, and all other nodes only the second.
+    /// </param>
     public void KeepEarlier(NodeName node, HashSet<NodeName> following, bool isParted)
     {
         _receivers.Remove(node, out Receiver? receiver);
@@ -145,7 +146,7 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
 
     public void Unslow(NodeName from, NodeName to) => _slow.Remove((from, to));
 
-    /// <summary>Ends all cuts, and lets no link be slower than the others any more.</summary>
+    /// <summary>Ends all cuts and all slowdowns of single links.</summary>
     public void Heal()
     {
         _cut.Clear();

@@ -1,7 +1,9 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>Asynchronous work begun on a scheduler. The runtime's way to see its end, <c>Unwrap</c>, may go through the
-/// thread pool, and the order of things would then depend on real time.</summary>
+/// <summary>
+/// Starts asynchronous work on a scheduler. It avoids <c>Unwrap</c>, which may use the thread pool and so make the
+/// order of events depend on real time.
+/// </summary>
 internal static class StartedWork
 {
     public static Task<T> On<T>(TaskScheduler scheduler, Func<Task<T>> work)

@@ -3,10 +3,10 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Testing;
 
-/// <content>What checks look at.</content>
+/// <content>The views of the cluster that checks use.</content>
 public sealed partial class StoreCluster
 {
-    // The nodes that are up, in the order of their names; null: to be gathered anew.
+    // The nodes that are up, in the order of their names; null if the list must be rebuilt.
     private NodeLife[]? _up;
 
     /// <summary>
@@ -32,7 +32,7 @@ public sealed partial class StoreCluster
     /// <summary>The replicas open on the earlier of two openings of the node's storage.</summary>
     public IEnumerable<Replica> EarlierReplicasOf(NodeName name) => _earlier[name].YoungestReplicas;
 
-    /// <summary>As <see cref="YoungestReplicaOf"/>, of the earlier of two openings of the node's storage.</summary>
+    /// <summary>Like <see cref="YoungestReplicaOf"/>, for the earlier of two openings of the node's storage.</summary>
     public Replica? EarlierReplicaOf(NodeName name, GroupId group) =>
         _earlier.GetValueOrDefault(name)?.FindYoungest(group);
 }

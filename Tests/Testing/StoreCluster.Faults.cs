@@ -4,18 +4,18 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Testing;
 
-/// <content>What may happen to a node short of a crash.</content>
+/// <content>Faults of a node other than crashes.</content>
 public sealed partial class StoreCluster
 {
     /// <summary>A node's own clocks; they outlive its crashes.</summary>
     public NodeClock ClockOf(NodeName name) => _clocks[name];
 
-    /// <summary>Where a node that is up or starting runs.</summary>
+    /// <summary>The scheduler of a node that is up or starting.</summary>
     public NodeScheduler SchedulerOf(NodeName name) => _lives[name].Lane;
 
     internal NodeLife LifeOf(NodeName name) => _lives[name];
 
-    /// <summary>Whether a node's process, or one of two, stands still.</summary>
+    /// <summary>Whether any process of the node is paused.</summary>
     public bool IsPaused(NodeName name) => LivesOf(name).Any(life => life.Lane.IsPaused);
 
     private IEnumerable<NodeLife> LivesOf(NodeName name) =>
@@ -32,7 +32,9 @@ public sealed partial class StoreCluster
     /// disk is locked.
     /// </summary>
     /// <param name="following">Nodes whose frames go to the first until <see cref="SimulatedNetwork.Guide"/>.</param>
-    /// <param name="isParted">Until then these hear only the first, and all others only the second.</param>
+    /// <param name="isParted">
+    /// Whether those nodes hear only the first process until then, and all other nodes only the second.
+    /// </param>
     public void StartElsewhere(NodeName name, HashSet<NodeName> following, bool isParted)
     {
         NodeLife life = _lives[name];
@@ -76,7 +78,7 @@ public sealed partial class StoreCluster
     /// fencing stops it or <paramref name="overlap"/> has passed. Then the node uses the younger. Never completes if
     /// the node crashes meanwhile. Throws <see cref="ReplicaRefusedException"/> if the replica was or is being removed.
     /// </summary>
-    /// <param name="overlap">Null: a second.</param>
+    /// <param name="overlap">The default is one second.</param>
     public Task<(Replica Old, Replica New)> OpenSecondInstanceAsync(
         NodeName name, GroupId group, TimeSpan? overlap = null)
     {

@@ -10,8 +10,7 @@ public sealed partial class StoreCluster
     private readonly HashSet<NodeName> _gone = [];
     private readonly HashSet<NodeName> _replaced = [];
 
-    /// <summary>All nodes: those that form the cluster and those that joined it, but for those that are gone for
-    /// good.</summary>
+    /// <summary>All nodes that formed or joined the cluster, except those that are gone for good.</summary>
     public IEnumerable<NodeName> AllNames => Names.Concat(_joined).Where(name => !_gone.Contains(name));
 
     /// <summary>The newest descriptor of a group on any replica; null if none is up.</summary>
@@ -47,7 +46,7 @@ public sealed partial class StoreCluster
         MediumOf(name).Wipe();
     }
 
-    /// <summary>What the controller aims at.</summary>
+    /// <summary>The controller's placement settings.</summary>
     public PlacementOptions Placement => _options.Controller?.Placement ?? new PlacementOptions();
 
     /// <summary>Whether a node is up or starting.</summary>
@@ -57,12 +56,16 @@ public sealed partial class StoreCluster
     public bool IsFormed(NodeName name) =>
         Nodes.TryGetValue(name, out StoreNode? node) && node.Formed.IsCompletedSuccessfully;
 
-    /// <summary>An administrator's way to the controller, over a network that may lose its requests and their
-    /// answers.</summary>
+    /// <summary>
+    /// Creates an administration client. It reaches the controller over a network that may lose its requests and their
+    /// answers.
+    /// </summary>
     public AdministrationClient CreateAdministrator(TimeSpan timeout) => new(new ClientConnection(this), Time, timeout);
 
-    /// <summary>Asks a group's leader for a change until it is accepted and done; throws if it makes no sense, or after
-    /// <paramref name="limit"/>.</summary>
+    /// <summary>
+    /// Asks a group's leader for a change until it is accepted and done; throws if the change is invalid, or after
+    /// <paramref name="limit"/>.
+    /// </summary>
     public void ChangeMembers(GroupId group, MembershipChange change, TimeSpan? limit = null)
     {
         TimeSpan end = Time.Now + (limit ?? TimeSpan.FromSeconds(60));

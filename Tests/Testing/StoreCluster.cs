@@ -17,7 +17,7 @@ public sealed record StoreClusterOptions
 
     public ReplicaOptions Replica { get; init; } = new();
 
-    /// <summary>The controller's settings. Null: there is no controller, so only the test moves anything.</summary>
+    /// <summary>The controller's settings. If null, there is no controller, so only the test moves anything.</summary>
     public ControllerOptions? Controller { get; init; }
 
     /// <summary>The nodes that do not form the cluster, but join it when they are started.</summary>
@@ -39,7 +39,7 @@ public sealed record StoreClusterOptions
     /// <summary>A deliberate bug for every node. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
-    /// <summary>Stands between a node and its storage. Null: nothing does.</summary>
+    /// <summary>Wraps each node's storage; null for no wrapper.</summary>
     public Func<NodeName, INodeStorage, INodeStorage>? WrapStorage { get; init; }
 
     /// <summary>Changes the options of single nodes, to set them up differently from the others.</summary>
@@ -121,8 +121,10 @@ public sealed partial class StoreCluster : IStoreConnection
     /// <summary>Why a node could not start when it was started last.</summary>
     public Dictionary<NodeName, Exception> StartFailure { get; } = [];
 
-    /// <summary>The power fails: the node is gone, also if it was starting or paused, and so is what its disk had not
-    /// flushed. Does nothing if it is down.</summary>
+    /// <summary>
+    /// Simulates a power failure. The node ends, even if it is starting or paused, and its disk loses unflushed data.
+    /// Does nothing if the node is down.
+    /// </summary>
     public void CrashNode(NodeName name, CrashLoss loss = CrashLoss.Everything)
     {
         if (!_lives.Remove(name, out NodeLife? life)) return;
@@ -208,15 +210,17 @@ public sealed partial class StoreCluster : IStoreConnection
 
     public ValueTask<StoreRoutes?> GetRoutesAsync() => ValueTask.FromResult(Refresh(_routes));
 
-    /// <summary>Tells a connection all that the nodes which are up know.</summary>
+    /// <summary>Updates a connection's routes from all nodes that are up.</summary>
     private StoreRoutes? Refresh(RouteTable? routes)
     {
         foreach (StoreNode node in Nodes.Values) routes?.Update(node);
         return routes?.Routes;
     }
 
-    /// <summary>As a real connection: one attempt, over a network that may lose the request or the reply. All callers
-    /// share one guess at who leads; a client of <see cref="CreateClient"/> has its own.</summary>
+    /// <summary>
+    /// Makes one attempt, like a real connection, over a network that may lose the request or the reply. All callers
+    /// share one guess at who leads; a client of <see cref="CreateClient"/> has its own.
+    /// </summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) => ExecuteAsync(_routes!, group, request);
 
     private async Task<GroupReply> ExecuteAsync(RouteTable routes, GroupId group, GroupRequest request)
@@ -232,7 +236,7 @@ public sealed partial class StoreCluster : IStoreConnection
         if (routes.Leaders.Pick(group) is not { } node) return GroupReply.Of(GroupReplyStatus.Unavailable);
         GroupReply reply = await AttemptAsync(node, group, request);
         routes.Leaders.Learn(group, node, reply);
-        // As a client learns of it by asking for routes again.
+        // A real client would learn this by asking for the routes again.
         if (reply.Status is GroupReplyStatus.NotLeader or GroupReplyStatus.Unavailable
             && FindDescriptor(group) is { } descriptor) routes.Leaders.Update(descriptor);
         return reply;
@@ -312,7 +316,7 @@ public sealed partial class StoreCluster : IStoreConnection
             _routes ??= new RouteTable(node.Ranges, node.Formation.Limits);
             foreach (GroupId group in node.OwnGroups) await node.OpenReplicaUnlessRemovedAsync(group, life.Lane);
         }
-#pragma warning disable CA1031 // Kept for whoever asks why the node is not up.
+#pragma warning disable CA1031 // The exception is kept in StartFailure.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -344,8 +348,9 @@ public sealed partial class StoreCluster : IStoreConnection
     }
 }
 
-/// <summary>Work under way on a simulated cluster. Unlike a task's, its end is seen in the very step in which it
-/// happens.</summary>
+/// <summary>
+/// Work that runs on a simulated cluster. Unlike a task, it shows its end in the same step in which it ends.
+/// </summary>
 public sealed class Running<T>
 {
     private T? _result;
@@ -355,7 +360,7 @@ public sealed class Running<T>
     /// <summary>Why it failed; null otherwise.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>What it returned; throws what it threw.</summary>
+    /// <summary>The work's result. Rethrows the exception if the work failed.</summary>
     public T Result
     {
         get
@@ -371,7 +376,7 @@ public sealed class Running<T>
         {
             _result = await work();
         }
-#pragma warning disable CA1031 // Kept for whoever asks for the result.
+#pragma warning disable CA1031 // Result rethrows the exception.
         catch (Exception failure)
 #pragma warning restore CA1031
         {

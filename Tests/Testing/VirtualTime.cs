@@ -1,9 +1,12 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>A clock that moves only by <see cref="Advance"/>. Timers fire in the order of their due times, then of
-/// their making.</summary>
-/// <param name="scheduler">If given, each timer's callback is a task of it, and it runs until idle before time moves
-/// on.</param>
+/// <summary>
+/// A clock that moves only by <see cref="Advance"/>. Timers fire in the order of their due times, then of their
+/// creation.
+/// </summary>
+/// <param name="scheduler">
+/// If given, it runs the timers' callbacks, and it runs until idle before time moves on.
+/// </param>
 public sealed class VirtualTime(DeterministicScheduler? scheduler = null) : TimeProvider
 {
     internal static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -61,8 +64,10 @@ public sealed class VirtualTime(DeterministicScheduler? scheduler = null) : Time
         Interlocked.Exchange(ref _now, end);
     }
 
-    /// <summary>Moves time on to the moment at which the next timer fires, but not beyond <paramref name="end"/>. What
-    /// is queued runs first: a timer that it sets may be the next one.</summary>
+    /// <summary>
+    /// Moves time on to the moment at which the next timer fires, but not beyond <paramref name="end"/>. Queued tasks
+    /// run first, because they may set an earlier timer.
+    /// </summary>
     public void AdvanceToNext(TimeSpan end)
     {
         scheduler?.RunUntilIdle();
@@ -131,7 +136,7 @@ public sealed class VirtualTime(DeterministicScheduler? scheduler = null) : Time
         private bool _disposed;
         private long _due;
 
-        // 0: once.
+        // 0 if the timer fires only once.
         private long _periodTicks;
 
         public override void Happen()
@@ -173,7 +178,7 @@ public sealed class VirtualTime(DeterministicScheduler? scheduler = null) : Time
 /// <summary>Something that is to happen at a moment of virtual time.</summary>
 internal abstract class VirtualEvent
 {
-    /// <summary>Changes with every setting: an older one in the queue no longer counts.</summary>
+    /// <summary>Grows each time the event is scheduled. Queue entries with an older version are ignored.</summary>
     public long Version { get; set; }
 
     /// <summary>Called while nothing else runs; must not do more than queue work or complete a task.</summary>

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Testing;
 
 /// <summary>The result of a <see cref="CoreThroughput"/> run.</summary>
 /// <param name="Entries">Committed by the leader and applied by all replicas.</param>
-/// <param name="AllocatedBytes">By all replicas together, without the payloads.</param>
+/// <param name="AllocatedBytes">The bytes that all replicas allocated together, without the payloads.</param>
 public sealed record CoreThroughputResult(long Entries, TimeSpan Elapsed, long AllocatedBytes)
 {
     public double EntriesPerSecond => Entries / Elapsed.TotalSeconds;

@@ -10,7 +10,9 @@ namespace Orleans.Raft.Histories;
 /// <param name="client">Its number in the history.</param>
 public sealed class GroupProbe(IKeyValueStore store, History history, int client, string key, bool writes)
 {
-    /// <summary>Pauses between two calls while nobody waits for an answer. Otherwise there is one.</summary>
+    /// <summary>
+    /// The number of pauses between two calls while nobody waits for an answer. Otherwise calls are one pause apart.
+    /// </summary>
     private const int IdlePauses = 10;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -41,7 +43,7 @@ public sealed class GroupProbe(IKeyValueStore store, History history, int client
     }
 
     /// <summary>Calls once.</summary>
-    /// <returns>Why it was not answered; null: it was.</returns>
+    /// <returns>Why it was not answered; null if it was.</returns>
     public async Task<string?> CallAsync()
     {
         Operation operation = writes

@@ -10,7 +10,9 @@ namespace Orleans.Raft.Histories;
 /// clients run in parallel.</remarks>
 public sealed class HistoryLoad
 {
-    /// <summary>A fault follows each wait for answers. The clients stay at full speed for so many more.</summary>
+    /// <summary>
+    /// A fault follows each wait for answers. The clients keep full speed for this many further answers.
+    /// </summary>
     private const int AnswersAfterWait = 150;
 
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);

@@ -14,7 +14,7 @@ public sealed record HistoryLoadOptions(IReadOnlyList<(string Partition, string 
     /// <summary>How often gets, puts, appends, deletes, compare-and-sets and scans are drawn.</summary>
     public IReadOnlyList<int> Weights { get; init; } = [8, 4, 4, 2, 4, 2];
 
-    /// <summary>How many reads rely on the leader's lease; the others ask a majority.</summary>
+    /// <summary>The percentage of reads that rely on the leader's lease; the others ask a majority.</summary>
     public int LeaseReadPercent { get; init; } = 30;
 
     /// <summary>The time that pictures show; the default is the system's.</summary>

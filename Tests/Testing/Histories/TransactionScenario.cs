@@ -12,7 +12,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
 {
     private const int Callers = 6;
 
-    /// <summary>So many calls of every kind must succeed between two faults.</summary>
+    /// <summary>This many calls of every kind must succeed between two faults.</summary>
     private const int SuccessesPerStage = 5;
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);

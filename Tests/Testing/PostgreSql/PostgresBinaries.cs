@@ -5,18 +5,18 @@ namespace Orleans.Raft.PostgreSql;
 /// <summary>Finds the server's programs and a user to run them, since the server refuses to run as root.</summary>
 internal static class PostgresBinaries
 {
-    /// <summary>Names a folder with <c>initdb</c> and <c>postgres</c>, before all others are looked at.</summary>
+    /// <summary>Names a folder with <c>initdb</c> and <c>postgres</c>. It is searched first.</summary>
     public const string FolderVariable = "POSTGRES_BIN";
 
     public static readonly string? Folder = Candidates().FirstOrDefault(folder =>
         File.Exists(Path.Combine(folder, "initdb")) && File.Exists(Path.Combine(folder, "postgres")));
 
-    /// <summary>The ordinary user that stands in for root; null if this is one already.</summary>
+    /// <summary>The ordinary user that stands in for root; null if this process does not run as root.</summary>
     public static readonly string? User = Environment.UserName != "root" ? null
         : File.ReadLines("/etc/passwd").Any(line => line.StartsWith("postgres:", StringComparison.Ordinal))
             ? "postgres" : "nobody";
 
-    /// <summary>A process of that user; nothing of it is started yet.</summary>
+    /// <summary>Builds the command that runs a PostgreSQL program as the server's user.</summary>
     public static ProcessStartInfo Command(string program, params IEnumerable<string> arguments)
     {
         string path = Path.Combine(Folder!, program);
@@ -34,7 +34,7 @@ internal static class PostgresBinaries
         return start;
     }
 
-    /// <summary>Runs a program to its end; throws what it said if it fails.</summary>
+    /// <summary>Runs a program to its end; throws with its output if it fails.</summary>
     public static async Task<string> RunAsync(ProcessStartInfo start)
     {
         using Process process = Process.Start(start)!;
@@ -48,7 +48,7 @@ internal static class PostgresBinaries
             + $"{process.ExitCode}: {await output}{await errors}");
     }
 
-    /// <summary>Gives a folder to that user.</summary>
+    /// <summary>Makes the server's user the owner of a folder.</summary>
     public static async Task OwnAsync(string folder)
     {
         if (User is null) return;

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.PostgreSql;
 
-/// <summary>A test that needs a server; skipped, with the reason, where there can be none.</summary>
+/// <summary>A test that needs a server; skipped, with the reason, if none can be started.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public class PostgresFactAttribute : FactAttribute
 {

@@ -17,14 +17,14 @@ public enum PostgresStop
 }
 
 /// <summary>
-/// A PostgreSQL server with a directory and a port of its own. It ends, and its directory goes, when this is disposed;
-/// it ends also when this process dies.
+/// A PostgreSQL server with a directory and a port of its own. Disposing stops it and deletes the directory. The server
+/// also stops when this process dies.
 /// </summary>
 public sealed class PostgresServer : IAsyncDisposable
 {
     private const string Administrator = "administrator";
 
-    // The server gets a shell as its parent that ends it as soon as nobody holds the other end of its input.
+    // The server's parent is a shell that stops it as soon as the shell's input closes.
     private const string Keeper =
         "\"$0\" \"$@\" </dev/null & server=$!; cat >/dev/null; kill -QUIT $server 2>/dev/null; wait $server";
 
@@ -71,8 +71,9 @@ public sealed class PostgresServer : IAsyncDisposable
     public static Task<PostgresServer> StartInAsync(string parent, params string[] settings) =>
         StartAsync(parent, [], IPAddress.Loopback, settings);
 
-    /// <summary>Makes a new server that runs on a host of its own, and starts it. Whoever reaches the host may use
-    /// it.</summary>
+    /// <summary>
+    /// Makes a new server that runs on a host of its own, and starts it. Any client that reaches the host may use it.
+    /// </summary>
     /// <param name="entrance">
     /// A command prefix that runs a program on that host, such as <c>ip netns exec NAME</c>. If it is empty, the server
     /// runs locally and accepts only local clients.
@@ -118,7 +119,7 @@ public sealed class PostgresServer : IAsyncDisposable
         }
     }
 
-    /// <summary>For Npgsql.</summary>
+    /// <summary>The connection string for Npgsql.</summary>
     public string ConnectionString(string database = "postgres", string user = Administrator) => string.Create(
         CultureInfo.InvariantCulture, $"Host={_address};Port={Port};Database={database};Username={user};Pooling=false");
 
@@ -197,8 +198,9 @@ public sealed class PostgresServer : IAsyncDisposable
         return Convert.ToString(await command.ExecuteScalarAsync(), CultureInfo.InvariantCulture) ?? "";
     }
 
-    /// <summary>Makes a database that belongs to an ordinary role of the same name, and returns how that one
-    /// connects.</summary>
+    /// <summary>
+    /// Makes a database that belongs to an ordinary role of the same name, and returns that role's connection string.
+    /// </summary>
     public async Task<string> CreateDatabaseAsync(string name, string? tablespace = null)
     {
         await ExecuteAsync($"create role {name} login",
@@ -215,8 +217,8 @@ public sealed class PostgresServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Names the synchronous standbys, and returns when every commit waits for them. That is later than new connections
-    /// have the setting: the server's checkpointer puts it in force.
+    /// Names the synchronous standbys, and returns when every commit waits for them. New connections see the setting
+    /// earlier, but it takes effect only when the checkpointer applies it.
     /// </summary>
     public async Task RequireStandbysAsync(string names)
     {

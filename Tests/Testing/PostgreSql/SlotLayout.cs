@@ -47,7 +47,7 @@ public sealed partial class SlotLayout
         return new SlotLayout(server, name, database, file);
     }
 
-    /// <summary>Which silo each slot is on, as the silos' table has it; none before there is one.</summary>
+    /// <summary>The silo that holds each slot, according to the slot table; empty if there is no table yet.</summary>
     public async Task<IReadOnlyDictionary<string, string>> HoldersAsync()
     {
         string table = await _server.QueryAsync(_name,

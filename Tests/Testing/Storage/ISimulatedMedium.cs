@@ -3,13 +3,13 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What the nodes of a simulated cluster keep their data on.</summary>
+/// <summary>The kind of storage that the nodes of a simulated cluster use.</summary>
 public enum SimulatedStorage
 {
-    /// <summary>A disk each, which only one process has at a time.</summary>
+    /// <summary>Each node has a disk, which only one process can open at a time.</summary>
     Disks,
 
-    /// <summary>A slot each, in a database of its own, which several processes may open.</summary>
+    /// <summary>Each node has a slot in its own database, which several processes may open.</summary>
     Databases,
 }
 
@@ -22,7 +22,7 @@ public interface ISimulatedMedium
     /// <summary>How many writes found no room.</summary>
     long WritesWithoutRoom { get; }
 
-    /// <summary>How many more bytes there is room for; null: without end.</summary>
+    /// <summary>How many more bytes there is room for; null for no limit.</summary>
     long? FreeBytes { get; set; }
 
     /// <summary>Opens the storage of a node.</summary>
@@ -31,7 +31,7 @@ public interface ISimulatedMedium
     /// <summary>Loses data that was not durable, if this medium has any.</summary>
     void Crash(CrashLoss loss);
 
-    /// <summary>All it held is lost; it is as if new.</summary>
+    /// <summary>Erases everything, so that the medium is like new.</summary>
     void Wipe();
 
     /// <summary>Sets the range of latencies from now on.</summary>
@@ -51,7 +51,9 @@ public interface ISimulatedMedium
     /// <returns>A description of the damaged place.</returns>
     string? RotDurable(Random random);
 
-    /// <summary>Whether it durably holds an entry of a replica, or a snapshot with it, as a database can
-    /// tell.</summary>
+    /// <summary>
+    /// Whether it durably holds a replica's entry, in the log or in a snapshot. Only a database can tell; a disk
+    /// returns false.
+    /// </summary>
     bool Holds(GroupId group, ReplicaId replica, EntryId entry);
 }

@@ -3,7 +3,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>An observer that takes note of what it hears.</summary>
+/// <summary>An observer that records the storage's reports.</summary>
 public sealed class Recorder : IPersistenceObserver
 {
     /// <summary>The last number reported durable.</summary>

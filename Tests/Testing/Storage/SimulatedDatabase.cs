@@ -4,7 +4,7 @@ using Orleans.Raft.Storage.PostgreSql;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What a slot's database is asked for.</summary>
+/// <summary>The kinds of requests to a slot's database.</summary>
 public enum DatabaseQuestion
 {
     Open,
@@ -16,7 +16,7 @@ public enum DatabaseQuestion
     DeleteSnapshot,
 }
 
-/// <summary>When a question fails.</summary>
+/// <summary>The moment at which a request fails.</summary>
 public enum FailureMoment
 {
     /// <summary>It has no effect.</summary>
@@ -27,12 +27,12 @@ public enum FailureMoment
 }
 
 /// <summary>
-/// A database in memory that holds one slot. It outlives its users, may have several at once, and what a user asked for
-/// may take effect after that one has died. Without latency every answer comes at once.
+/// A database in memory that holds one slot. It outlives its users and may have several at once. A request may take
+/// effect after its sender has died. Without latency every answer comes at once.
 /// </summary>
-/// <param name="seed">Decides the store's id, how long answers take, and which questions fail.</param>
+/// <param name="seed">Decides the store's id, how long answers take, and which requests fail.</param>
 /// <param name="time">Needed for latency.</param>
-/// <param name="scheduler">Where the database itself works; null: where it was asked.</param>
+/// <param name="scheduler">The scheduler that the database runs on; null to use the caller's.</param>
 public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, TaskScheduler? scheduler = null)
     : ISimulatedMedium
 {
@@ -56,7 +56,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     private short _life;
     private long _connections;
 
-    // Connections up to this number reach nothing.
+    // Connections up to this number are cut.
     private long _cutUpTo;
 
     public StoreId StoreId => new(new Guid(seed + 1, _life, 0, new byte[8]));
@@ -68,7 +68,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     /// </summary>
     public bool IsDown { get; set; }
 
-    /// <summary>How many bytes of snapshots there is room for; null: without end.</summary>
+    /// <summary>How many bytes of snapshots there is room for; null for no limit.</summary>
     public long? FreeBytes { get; set; }
 
     /// <summary>How many requests in a thousand lose their connection, before or after they take effect.</summary>
@@ -77,13 +77,13 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     /// <summary>How many flushes were applied.</summary>
     public long Flushes { get; private set; }
 
-    /// <summary>How many questions of each kind arrived.</summary>
+    /// <summary>How many requests of each kind arrived.</summary>
     public Dictionary<DatabaseQuestion, int> Asked { get; } = [];
 
     /// <summary>How many requests failed by an injected fault.</summary>
     public long Broken { get; private set; }
 
-    /// <summary>How many flushes came again that had been applied already.</summary>
+    /// <summary>How many flushes were repeats of one that was already applied.</summary>
     public long Repeated { get; private set; }
 
     /// <summary>How many snapshots have chunks here.</summary>
@@ -160,7 +160,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
         LoseHungFlushes();
     }
 
-    /// <summary>It is up, and no connection breaks.</summary>
+    /// <summary>Ends all injected failures: the database is up, and no connection breaks.</summary>
     public void ForgetFailures()
     {
         lock (_lock) _failures.Clear();
@@ -192,7 +192,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
         }
     }
 
-    /// <summary>Answers take that long from now on; half of it on the way there.</summary>
+    /// <summary>Sets the range of latencies. Half of a latency passes before the request takes effect.</summary>
     public void SlowDown(TimeSpan least, TimeSpan most) => (_least, _most) = (least, most);
 
     /// <summary>Makes the next request of a kind fail at the given moment.</summary>
@@ -274,7 +274,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
         lock (_lock) _formation = _formation! with { Data = Rotten(_formation.Data) };
     }
 
-    /// <summary>Flips a bit of the first chunk of the newest snapshot, or drops its last chunk.</summary>
+    /// <summary>Flips a bit in the last chunk of the newest snapshot, or drops that chunk.</summary>
     public void RotSnapshot(bool drop)
     {
         lock (_lock)
@@ -285,7 +285,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
         }
     }
 
-    /// <summary>Answers a question, after a while; whoever asked may be gone by then.</summary>
+    /// <summary>Answers a request after its latency. The caller may be gone by then.</summary>
     private async Task<T> AnswerAsync<T>((short Life, long Number) connection, DatabaseQuestion question, Func<T> apply)
     {
         (TimeSpan there, TimeSpan back, FailureMoment? breaks, DatabaseFailure failure, Task hang) = Receive(question);
@@ -421,8 +421,9 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     }
 }
 
-/// <summary>One user's connection. When it is disposed, what is under way is no longer answered, but may yet take
-/// effect.</summary>
+/// <summary>
+/// One user's connection. When it is disposed, pending requests are no longer answered, but may yet take effect.
+/// </summary>
 internal sealed class SimulatedSlotDatabase(SimulatedDatabase database, (short Life, long Number) connection)
     : ISlotDatabase
 {

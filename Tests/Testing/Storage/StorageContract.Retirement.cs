@@ -5,7 +5,7 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What was removed never comes back.</summary>
+/// <summary>A removed replica never comes back.</summary>
 public abstract partial class StorageContract
 {
     private MachineReplica OpenFourthWithSnapshot(ulong id = 4)

@@ -5,7 +5,7 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>Snapshots are there once they are recorded, and then whole.</summary>
+/// <summary>A snapshot exists once it is recorded, and is then complete.</summary>
 public abstract partial class StorageContract
 {
     private (MachineReplica Replica, SnapshotFile File) OpenWithSnapshot()

@@ -5,7 +5,7 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>What every kind of storage promises: what is written, and what is recovered.</summary>
+/// <summary>Tests the promises that every kind of storage makes about writing and recovery.</summary>
 public abstract partial class StorageContract
 {
     private static readonly HardState Voted = new(new Term(3), new ReplicaId(2), new LogIndex(7));

@@ -5,8 +5,10 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>Random writes, truncations, snapshots, crashes and restarts against a list of all states each group went
-/// through.</summary>
+/// <summary>
+/// Random writes, truncations, snapshots, crashes and restarts. Recovery is checked against a list of all the states
+/// that each group went through.
+/// </summary>
 public sealed class StorageHistory(StorageMachine machine, int seed)
 {
     private readonly Random _random = new(seed);
@@ -93,7 +95,7 @@ public sealed class StorageHistory(StorageMachine machine, int seed)
     private void Install(GroupId group)
     {
         Model model = _models[group];
-        // Sometimes the log reaches beyond it, with entries that never were committed.
+        // Sometimes the log reaches beyond the snapshot, with entries that never were committed.
         ulong before = model.Newest.Snapshot.Index.Value;
         ulong index = before + 1 + (ulong)_random.NextInt64((long)(model.LastIndex - before) + 10);
         EntryId last = Id(index, model.Newest.HardState.Term.Value + 1);
@@ -135,7 +137,7 @@ public sealed class StorageHistory(StorageMachine machine, int seed)
         Restarts++;
     }
 
-    /// <summary>What a group's storage must look like after each request, newest last.</summary>
+    /// <summary>The expected state of a group's storage after each request, newest last.</summary>
     private sealed class Model
     {
         public List<(ulong Number, RaftState State)> States { get; } = [(0, RaftState.Empty)];

@@ -18,7 +18,7 @@ public abstract class StorageMachine(int? schedulerSeed = null)
 
     public INodeStorage Storage { get; protected set; } = null!;
 
-    /// <summary>How often what was written was made durable.</summary>
+    /// <summary>The number of flushes so far.</summary>
     public abstract long Flushes { get; }
 
     /// <summary>How many snapshots take room, finished or not, needed or not.</summary>
@@ -26,14 +26,14 @@ public abstract class StorageMachine(int? schedulerSeed = null)
 
     public abstract INodeStorage Open();
 
-    /// <summary>What was not durable is lost.</summary>
+    /// <summary>Loses all data that is not durable.</summary>
     public abstract void LosePower(CrashLoss loss = CrashLoss.Everything);
 
-    /// <summary>The process ends in the middle of something, and with it perhaps the machine.</summary>
+    /// <summary>Kills the process in the middle of its work. The machine may lose power too.</summary>
     /// <param name="atDeath">Captures what the process had reported when it died.</param>
     public abstract T Die<T>(Random random, Func<T> atDeath);
 
-    /// <summary>Requires that what is stored takes no more room than it may.</summary>
+    /// <summary>Checks that the stored data stays within its size limits.</summary>
     public abstract void CheckBounds(string where);
 
     /// <summary>Flushes take no effect and do not complete until released.</summary>
@@ -41,14 +41,14 @@ public abstract class StorageMachine(int? schedulerSeed = null)
 
     public abstract void ReleaseFlushes();
 
-    /// <summary>Lets everything happen, or only a few steps.</summary>
+    /// <summary>Runs either all queued tasks or only a few.</summary>
     protected void RunSome(Random random)
     {
         if (random.Next(2) == 0) Settle();
         else for (int steps = random.Next(4); steps > 0; steps--) Scheduler.RunOne();
     }
 
-    /// <summary>Lets everything happen that can.</summary>
+    /// <summary>Runs until no task is left.</summary>
     public virtual void Settle() => Scheduler.RunUntilIdle();
 
     /// <summary>Begins work without waiting for it.</summary>
@@ -107,7 +107,7 @@ public abstract class StorageMachine(int? schedulerSeed = null)
 
     public static EntryId Id(ulong index, ulong term = 1) => new(new Term(term), new LogIndex(index));
 
-    /// <summary>The result of what must have completed.</summary>
+    /// <summary>The result of a task that must have completed.</summary>
     public static T Completed<T>(Task<T> task)
     {
         Assert.True(task.IsCompleted, "the task has not completed");
@@ -129,7 +129,7 @@ public abstract class StorageMachine(int? schedulerSeed = null)
     }
 }
 
-/// <summary>A handle with an observer and numbers of its own.</summary>
+/// <summary>A storage handle with its own observer and request numbers.</summary>
 public sealed class MachineReplica(StorageMachine machine, IReplicaStorage storage)
 {
     public IReplicaStorage Storage => storage;
