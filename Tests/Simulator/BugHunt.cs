@@ -41,7 +41,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         : SimulatedStorage.Disks;
 
     /// <summary>The run with the lowest seed that finds a violation; null if none does.</summary>
-    /// <param name="workers">How many seeds run at a time; null: one per processor.</param>
+    /// <param name="workers">How many seeds run at a time; null for one per processor.</param>
     public static SimulationResult? Find(SimulationOptions options, ulong firstSeed, int seeds, int? workers = null)
     {
         SimulationResult? first = null;
@@ -65,7 +65,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         return first;
     }
 
-    /// <summary>What a run finds without its bug; null: nothing.</summary>
+    /// <summary>Repeats a run without its bug and describes the failure; null if it passes.</summary>
     private static string? FindWithout(SimulationOptions options)
     {
         SimulationOptions without = options with { Bug = null };

@@ -17,7 +17,7 @@ public sealed record SimulationOptions
     /// <summary>How long faults and load go on, in simulated time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>What the nodes keep their data on; null: drawn from the seed.</summary>
+    /// <summary>The nodes' kind of storage; null to draw it from the seed.</summary>
     public SimulatedStorage? Storage { get; init; }
 
     /// <summary>The storage of this run. About every third seed uses databases. The choice uses no random number, so a
@@ -25,13 +25,13 @@ public sealed record SimulationOptions
     public SimulatedStorage StorageUsed => Storage
         ?? ((Seed * 0x9e3779b97f4a7c15 >> 40) % 3 == 0 ? SimulatedStorage.Databases : SimulatedStorage.Disks);
 
-    /// <summary>The kinds of faults that may occur, as far as the storage has them. Default all.</summary>
+    /// <summary>The kinds of faults that may occur, if they apply to the storage. Default all.</summary>
     public IReadOnlyList<FaultKind> Faults { get; init; } = Enum.GetValues<FaultKind>();
 
-    /// <summary>The numbers of the faults that occur, the others of the schedule are left out; null: all.</summary>
+    /// <summary>The numbers of the scheduled faults to keep; null to keep all.</summary>
     public IReadOnlySet<int>? Keep { get; init; }
 
-    /// <summary>The deliberate bug that all nodes have; null: none.</summary>
+    /// <summary>The deliberate bug that all nodes have; null for none.</summary>
     internal FaultPoint? Bug { get; init; }
 
     /// <summary>The arguments that repeat this run.</summary>

@@ -24,7 +24,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
     private long _writes;
 
     /// <summary>False if any run failed.</summary>
-    /// <param name="limit">If set, seeds run for this long, however many that are.</param>
+    /// <param name="limit">If set, seeds run for this long, and their number is not limited.</param>
     public bool Run(ulong firstSeed, int seeds, TimeSpan? limit)
     {
         SeedWorkers.Run(firstSeed, isVerbose ? 1 : Environment.ProcessorCount, number =>

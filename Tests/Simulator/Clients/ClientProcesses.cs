@@ -19,7 +19,9 @@ internal sealed class ClientProcesses(StoreCluster cluster)
     // The transactions whose decision was sent, but no finish yet.
     private readonly Dictionary<TransactionId, CommitUnderWay> _deciding = [];
 
-    /// <summary>Is called once, before the next decision or the next first finish of a commit leaves.</summary>
+    /// <summary>
+    /// If set, it fires once: just before a client next sends the given step (decision or first finish) of a commit.
+    /// </summary>
     public (OperationKind Step, Action<CommitUnderWay> Interrupt)? Trap { get; set; }
 
     public IReadOnlyList<Running<bool>> Deaths => _deaths;

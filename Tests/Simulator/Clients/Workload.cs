@@ -30,8 +30,9 @@ internal sealed class Workload
             .Select(i => Operation.Text(_prefixes[(firstGroup + i / 2) % _prefixes.Length]) + "k" + (char)('a' + i))];
     }
 
-    /// <summary>They lie in pairs in the initial groups, so that scans find several rows. The last lies
-    /// alone.</summary>
+    /// <summary>
+    /// The shared keys lie in pairs in the initial groups, so that scans find several rows. The last lies alone.
+    /// </summary>
     public IReadOnlyList<string> SharedKeys { get; }
 
     public IReadOnlyList<byte[]> Prefixes => _prefixes;

@@ -9,7 +9,7 @@ internal sealed partial class FaultInjector
     {
         OperationKind step = random.Next(2) == 0 ? OperationKind.Decide : OperationKind.Finish;
         _clients.Trap = (step, Interrupt);
-        return false; // It counts when a commit gets there.
+        return false; // The fault counts when a commit reaches that step.
 
         void Interrupt(CommitUnderWay commit)
         {

@@ -251,7 +251,7 @@ internal sealed partial class FaultInjector
             }
             catch (ReplicaRefusedException) when (node.FindOwn(group)?.Id != replica.Id)
             {
-                return false; // It has left its group, or leaves just now.
+                return false; // The replica has left its group, or is leaving it now.
             }
             catch (Exception) when (node.Storage.Status.Failure is not null
                 || _cluster.Nodes.GetValueOrDefault(victim) != node)
@@ -259,7 +259,7 @@ internal sealed partial class FaultInjector
                 return false; // The disk failed or the node died meanwhile; that is noticed elsewhere.
             }
         });
-        return false; // It counts when the older has noticed.
+        return false; // The fault counts when the older instance has noticed.
     }
 
     private bool Transfer(Fault fault, Random random)
@@ -272,7 +272,7 @@ internal sealed partial class FaultInjector
         Note(fault, $"{leader} hands {group} to {to}");
         _outcomes.Follow(fault, async () =>
             await _cluster.TransferLeadershipAsync(group, to) == TransferStatus.Started);
-        return false; // It counts when the leader has begun with it.
+        return false; // The fault counts when the leader starts the transfer.
     }
 
     private bool KillClient(Fault fault, Random random)

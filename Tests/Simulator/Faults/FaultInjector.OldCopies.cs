@@ -6,7 +6,9 @@ namespace Orleans.Raft.Simulator;
 /// <content>Disks that are set back to an earlier copy.</content>
 internal sealed partial class FaultInjector
 {
-    /// <summary>The copy is made while the node is down. Then it goes on with its own disk.</summary>
+    /// <summary>
+    /// Copies a node's disk while the node is down. The node restarts with its own disk, and gets the copy later.
+    /// </summary>
     private bool SetDiskBack(Fault fault, Random random)
     {
         if (!MayLoseDisk() || PickStaying(random) is not { } victim) return false;

@@ -64,7 +64,7 @@ internal sealed partial class FaultInjector
     public bool HasEnded => _timeline.IsEmpty && _outcomes.IsIdle
         && Lost is null && _cluster.AllNames.All(name => _cluster.IsFormed(name) && _cluster.EarlierOf(name) is null);
 
-    /// <summary>What keeps <see cref="HasEnded"/> from being true, in words.</summary>
+    /// <summary>Describes why <see cref="HasEnded"/> is still false.</summary>
     public string DescribeOpen()
     {
         IEnumerable<string> down = _cluster.AllNames.Where(name => !_cluster.IsFormed(name)).Select(n => $"{n} is down");
@@ -172,7 +172,10 @@ internal sealed partial class FaultInjector
         return up.Length == 0 ? null : up[random.Next(up.Length)];
     }
 
-    /// <summary>Half of the time the leader of any group, if it has one: most bugs hide where leaders change.</summary>
+    /// <summary>
+    /// Half of the time, picks the leader of a random group, because most bugs show when leaders change. Otherwise
+    /// null.
+    /// </summary>
     private NodeName? PickLeader(Random random) =>
         random.Next(2) == 0 && AnyGroup(random) is { } group ? _cluster.LeaderOf(group.Group) : null;
 
@@ -231,8 +234,10 @@ internal sealed partial class FaultInjector
         }
     }
 
-    /// <summary>A node must refuse to start if its disk is lost, damaged or an old copy. Other refusals need an
-    /// excuse.</summary>
+    /// <summary>
+    /// A node must refuse to start if its disk is lost, damaged or an old copy. Any other refusal must be explained by
+    /// a current fault.
+    /// </summary>
     private void CheckRefusal()
     {
         if (Lost is { } lost && _cluster.Nodes.TryGetValue(lost, out StoreNode? node) && node.Replicas.Count > 0)

@@ -19,13 +19,17 @@ public enum FaultKind
     /// <summary>All nodes lose power at once.</summary>
     PowerLossOfAll,
 
-    /// <summary>A node dies and comes back with an empty disk: it must refuse to start, until an administrator has said
-    /// that it is to be replaced. No other disk is lost before every group has all its replicas again: a group of three
-    /// survives one.</summary>
+    /// <summary>
+    /// A node dies and comes back with an empty disk. It must refuse to start until an administrator replaces it. No
+    /// other disk is lost before every group has all its replicas again, because a group of three survives only one
+    /// loss.
+    /// </summary>
     LostDisk,
 
-    /// <summary>A bit of a node's log flips before the last batch while the node is down: it must refuse to start. Then as
-    /// <see cref="LostDisk"/>.</summary>
+    /// <summary>
+    /// A bit of a node's log flips before the last batch while the node is down: it must refuse to start. It is then
+    /// replaced, as in <see cref="LostDisk"/>.
+    /// </summary>
     Rot,
 
     /// <summary>A node's process stands still, mostly for longer than an election timeout.</summary>
@@ -77,8 +81,9 @@ public enum FaultKind
     /// <summary>A node's clock runs faster or slower, within the margin that leases allow for.</summary>
     ClockDrift,
 
-    /// <summary>A node's monotonic clock jumps ahead, its wall clock anywhere. Leases do not hold then and are not
-    /// used.</summary>
+    /// <summary>
+    /// A node's monotonic clock jumps ahead, and its wall clock either way. Leases do not hold then and are not used.
+    /// </summary>
     ClockJump,
 
     /// <summary>A live replica is opened a second time on its node; the first goes on until it notices.</summary>
@@ -98,8 +103,9 @@ public enum FaultKind
     /// first goes on, reached by some nodes and clients, until it notices. Databases only.</summary>
     SecondOpening,
 
-    /// <summary>Connections to a node's database break often, before or after what was asked took effect. Databases
-    /// only.</summary>
+    /// <summary>
+    /// Connections to a node's database break often, before or after a request took effect. Databases only.
+    /// </summary>
     LostConnections,
 
     /// <summary>A commit is applied, and its answer lost. Databases only.</summary>
@@ -109,8 +115,10 @@ public enum FaultKind
     /// only.</summary>
     DatabaseDown,
 
-    /// <summary>A node dies and comes back with an earlier copy of its disk, from before its last start: it must refuse to
-    /// start. Then as <see cref="LostDisk"/>. Disks only.</summary>
+    /// <summary>
+    /// A node dies and comes back with an earlier copy of its disk, from before its last start: it must refuse to
+    /// start. It is then replaced, as in <see cref="LostDisk"/>. Disks only.
+    /// </summary>
     OldCopy,
 
     /// <summary>A group is split at a key that clients use.</summary>

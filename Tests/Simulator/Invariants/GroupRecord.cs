@@ -16,7 +16,7 @@ internal sealed class GroupRecord(GroupId group)
 {
     public GroupId Group => group;
 
-    /// <summary>The committed entries, by index less one.</summary>
+    /// <summary>The committed entries, each at its index minus one.</summary>
     public List<CommittedEntry> Committed { get; } = [];
 
     /// <summary>The checksum of every entry that any replica ever had, and the term of the entry before it.</summary>

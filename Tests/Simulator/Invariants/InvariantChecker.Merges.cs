@@ -77,8 +77,10 @@ internal sealed partial class InvariantChecker
             CheckTakeOver(group, node, replica, before, content);
     }
 
-    /// <summary>A merge that its target took is never given up, and its source goes on only after the target gave it
-    /// up.</summary>
+    /// <summary>
+    /// Checks that a completed merge is never abandoned, and that the source resumes only after the target has
+    /// abandoned the merge.
+    /// </summary>
     private void NoteAbandoned(GroupRecord group, NodeName node, MergeId id)
     {
         MergeRecord merge = Of(id);

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
-/// <content>What replicas promise each other, and whether they remember it after a restart.</content>
+/// <content>Checks that replicas keep their promises across restarts.</content>
 internal sealed partial class InvariantChecker
 {
     /// <summary>Takes note of a promise at the moment it leaves its node.</summary>
@@ -66,7 +66,7 @@ internal sealed partial class InvariantChecker
                 NoteVote(address, from, record, reply.Term, address.To);
                 break;
             case AppendEntriesReply reply: NoteAcknowledgement(address.From, replica, record, reply); break;
-            default: break; // Promises nothing that must outlive a crash.
+            default: break; // It promises nothing that must outlive a crash.
         }
     }
 
@@ -137,8 +137,10 @@ internal sealed partial class InvariantChecker
 
     /// <summary>Raft §5.3 and §6: a majority of each configuration in force must have had a committed entry on disk.
     /// Disks that were lost since then count too.</summary>
-    /// <param name="joint">The joint configuration in the entry, if any. It decides its own commit, and is left right
-    /// after.</param>
+    /// <param name="joint">
+    /// The joint configuration in the entry, if any. Its own majorities commit the entry, and the group leaves it right
+    /// afterwards.
+    /// </param>
     private void CheckMajority(GroupRecord group, ulong index, ReplicaRecord by, Configuration? joint)
     {
         CommittedEntry entry = group.Committed[(int)index - 1];

@@ -80,7 +80,7 @@ internal sealed partial class InvariantChecker(
 
     private void Check(NodeName node, Replica replica)
     {
-        // What is on its disk cannot be seen yet.
+        // The replica's stored state cannot be inspected yet.
         if (replica.AwaitsBase) return;
         if (_lives.TryGetValue(replica, out (GroupRecord Group, ReplicaRecord Record) known)
             && known.Record.Life == replica && known.Record.Turns == replica.Turns) return;
@@ -100,7 +100,7 @@ internal sealed partial class InvariantChecker(
         bool isSilent = core.IsSilent && core.Role == Role.Leader;
         if (isSilent && !record.IsSilent) Silences++;
         record.IsSilent = isSilent;
-        // This asks for the time of its last input. If it had no lease then, it has none later.
+        // Zero stands for the time of the core's last input. If it had no lease then, it has none later.
         if (isSilent && core.HasLease(TimeSpan.Zero)) violated($"{node} {group.Group} is silent and has a lease");
         if (core.LastApplied != record.Applied) NoteState(group, record, node, replica);
         if (core.Term == record.Term && core.CommitIndex == record.Commit && core.Role == record.Role
@@ -177,7 +177,7 @@ internal sealed partial class InvariantChecker(
             var id = new EntryId(core.Log.TryTermAt(at, out Term term) ? term : Term.Zero, at);
             if (!group.Entries.TryGetValue(id, out (Term Before, uint Checksum) entry))
             {
-                // Within one step it was committed and compacted, or came with a snapshot: another replica has it.
+                // The entry came in a snapshot, or was committed and compacted in one step. Another replica has it.
                 if (index > (ulong)committed.Count) committed.Add(CommittedEntry.Unseen);
                 continue;
             }
@@ -220,7 +220,7 @@ internal sealed partial class InvariantChecker(
             bool isThere = id.Index < core.Log.Compacted.Index
                 || (core.Log.TryTermAt(id.Index, out Term term) && term == id.Term);
             if (!isThere) violated($"{node} leads {group.Group} in {core.Term} without the committed {id}");
-            // Logs that agree here agree before.
+            // Logs that agree in this entry also agree in all earlier ones.
             break;
         }
     }

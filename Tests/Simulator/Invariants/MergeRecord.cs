@@ -13,9 +13,9 @@ internal sealed class MergeRecord
     /// seen.</summary>
     public (GroupStateSnapshot State, uint Checksum)? Content { get; set; }
 
-    /// <summary>Where the target was first seen to have taken the source; null: nowhere.</summary>
+    /// <summary>Where the target was first seen to have taken the source; null if this was not seen.</summary>
     public (GroupId Target, NodeName On)? Taken { get; set; }
 
-    /// <summary>Where the target was first seen to have given it up; null: nowhere.</summary>
+    /// <summary>Where the target was first seen to have abandoned the merge; null if this was not seen.</summary>
     public NodeName? Abandoned { get; set; }
 }

@@ -3,8 +3,8 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
-/// <summary>What was durable of a replica when its node's storage was opened.</summary>
-/// <param name="Node">The opening.</param>
+/// <summary>A replica's durable state when its node's storage was opened.</summary>
+/// <param name="Node">The node instance that opened the storage.</param>
 /// <param name="Compacted">The last index that was in its snapshot only.</param>
 /// <param name="Terms">The terms of the entries after that index.</param>
 internal sealed record ReplicaBirth(
@@ -35,7 +35,7 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     /// gone.</summary>
     public bool IsRetired { get; set; }
 
-    /// <summary>Its node knew at the last look that it was removed.</summary>
+    /// <summary>Whether its node knew of its removal at the last check.</summary>
     public bool IsRetiring { get; set; }
 
     /// <summary>The configurations in force before and after the last step. One of them made that step's
