@@ -6,7 +6,7 @@ internal enum InputKind
     /// <summary>As the grammar made it.</summary>
     Valid,
 
-    /// <summary>Valid but for one bit; checksums as they were.</summary>
+    /// <summary>A valid input with one bit flipped and its checksums unchanged.</summary>
     Flipped,
 
     Mutated,

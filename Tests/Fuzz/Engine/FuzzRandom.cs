@@ -33,7 +33,7 @@ internal sealed class FuzzRandom(ulong seed)
 
     public Guid Guid() => _source.NextGuid();
 
-    /// <summary>A number as parsers meet them: mostly small, often at a boundary, sometimes anything.</summary>
+    /// <summary>A number to test parsers with: mostly small, often at a boundary, sometimes arbitrary.</summary>
     public ulong Number() => Below(4) switch
     {
         0 => (ulong)Below(4),
@@ -42,7 +42,7 @@ internal sealed class FuzzRandom(ulong seed)
         _ => Bits() >> Below(64),
     };
 
-    /// <summary>At most so many bytes: random ones, or few different ones.</summary>
+    /// <summary>Up to the given number of random bytes, sometimes drawn from only a few values.</summary>
     public byte[] Bytes(int most)
     {
         byte[] bytes = new byte[Below(most + 1)];

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What became of a target's inputs.</summary>
+/// <summary>The result of running a target's inputs.</summary>
 internal sealed record FuzzResult(FuzzTarget Target, long Inputs, long Accepted, long Refused, TimeSpan Time,
     long LargestAllocation, TimeSpan Slowest, FuzzFinding? Finding)
 {
@@ -32,12 +32,13 @@ internal sealed record FuzzFinding(FuzzCase Case, Exception Failure)
 /// <summary>Runs inputs of one target, one after the other.</summary>
 internal static class FuzzRun
 {
-    /// <summary>Inputs that are run unmeasured before, so that what the runtime allocates once is not
-    /// counted.</summary>
+    /// <summary>
+    /// The first inputs do not count for the largest allocation, because the runtime allocates on first use.
+    /// </summary>
     private const int WarmUps = 20;
 
     /// <param name="first">Number of the first input.</param>
-    /// <param name="until">Stops early when this says so; asked before every input.</param>
+    /// <param name="until">Called before every input. The run stops when it returns true.</param>
     public static FuzzResult Run(FuzzTarget target, ulong seed, long first, long inputs, HangWatch watch,
         Func<bool>? until = null)
     {
@@ -83,7 +84,7 @@ internal sealed class HangWatch : IDisposable
     private FuzzCase? _seen;
     private long _seenSince;
 
-    /// <param name="hangs">What to do about it; the input's thread cannot be helped any more.</param>
+    /// <param name="hangs">Called with the input that hangs. Its thread cannot be stopped.</param>
     public HangWatch(Action<FuzzCase> hangs) => _timer = new Timer(_ => LookAt(hangs), null, Look, Look);
 
     public void Begin(FuzzCase made) => _running = made;

@@ -1,8 +1,9 @@
 namespace Orleans.Raft.Fuzz;
 
 /// <summary>The result of reading an input.</summary>
-/// <param name="Content">What was read, for <see cref="FuzzTarget.Check"/>; it may be there although not all was
-/// accepted.</param>
+/// <param name="Content">
+/// The parsed content, for <see cref="FuzzTarget.Check"/>. It may be set even if a part of the input was refused.
+/// </param>
 internal readonly record struct Reading(bool IsAccepted, object? Content = null)
 {
     public static readonly Reading Refused;
@@ -12,8 +13,8 @@ internal readonly record struct Reading(bool IsAccepted, object? Content = null)
 internal sealed class FindingException(string message) : Exception(message);
 
 /// <summary>
-/// One parser: how valid inputs of it look, and what must hold of any. Everything that <see cref="Read"/> or
-/// <see cref="Check"/> throws is a finding.
+/// Describes one parser: how to generate valid inputs, and what must hold for every input. Everything that
+/// <see cref="Read"/> or <see cref="Check"/> throws is a finding.
 /// </summary>
 internal abstract class FuzzTarget
 {
@@ -28,20 +29,20 @@ internal abstract class FuzzTarget
     /// <summary>Whether everything that <see cref="Generate"/> makes must be accepted.</summary>
     public virtual bool GeneratesValid => true;
 
-    /// <summary>An input by the grammar.</summary>
+    /// <summary>Generates an input from the grammar.</summary>
     public abstract byte[] Generate(FuzzRandom random);
 
     public virtual byte[] Mutate(FuzzRandom random, byte[] input, byte[] other) => Mutator.Mutate(random, input, other);
 
     public virtual byte[] Flip(FuzzRandom random, byte[] input) => Mutator.Flip(random, input);
 
-    /// <summary>Recomputes checksums, so that damage reaches what is behind them.</summary>
+    /// <summary>Recomputes checksums, so that damage reaches the parser behind them.</summary>
     public virtual byte[] Repair(byte[] input) => input;
 
-    /// <summary>Gives the input to the product. What this allocates is measured.</summary>
+    /// <summary>Gives the input to the product. The allocations of this call are measured.</summary>
     public abstract Reading Read(byte[] input);
 
-    /// <summary>Throws unless what was read means what the input says.</summary>
+    /// <summary>Throws unless the parsed content matches the input.</summary>
     public virtual void Check(byte[] input, Reading reading)
     {
     }

@@ -3,10 +3,12 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What the fuzzer was asked for.</summary>
+/// <summary>The options of a fuzzer run.</summary>
 /// <param name="Targets">Names; empty for all.</param>
-/// <param name="Number">The one input to run; null: <paramref name="Inputs"/> from the first on.</param>
-/// <param name="Limit">Null: however long it takes.</param>
+/// <param name="Number">
+/// The one input to run; null to run <paramref name="Inputs"/> inputs, starting with the first.
+/// </param>
+/// <param name="Limit">Null for no time limit.</param>
 internal sealed record RunPlan(IReadOnlyList<string> Targets, long Inputs, ulong Seed, long? Number, TimeSpan? Limit);
 
 /// <summary>The command line of the fuzzer.</summary>

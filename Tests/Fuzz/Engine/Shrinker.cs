@@ -5,7 +5,7 @@ internal static class Shrinker
 {
     private const int MaxTries = 4_000;
 
-    /// <summary>Removes or zeroes blocks as long as the same kind of failure remains.</summary>
+    /// <summary>Removes blocks as long as the same kind of failure remains.</summary>
     public static byte[] Shrink(FuzzCase found, Exception failure)
     {
         // A flipped input means something only next to its original.

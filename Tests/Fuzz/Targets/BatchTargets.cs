@@ -6,7 +6,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>Operations and batches, as clients send them.</summary>
 internal static class FuzzBatches
 {
-    /// <summary>Small, so that inputs reach them.</summary>
+    /// <summary>The limits are small, so that inputs reach them.</summary>
     public static readonly StoreLimits Limits = new()
     {
         MaxKeyBytes = 16,
@@ -72,7 +72,7 @@ internal static class FuzzBatches
 
     private static readonly GroupDescriptor NeighbourRange = new(new GroupId(2), [(byte)'g'], [], 2, 0, []);
 
-    /// <summary>What a neighbour has, sometimes damaged.</summary>
+    /// <summary>The merge content of a neighbouring group, sometimes damaged.</summary>
     private static byte[] Neighbour(FuzzRandom random)
     {
         var state = new GroupState(NeighbourRange, Limits);
@@ -307,7 +307,7 @@ internal sealed class ReadBatchTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 2_000;
 }
 
-/// <summary>What a group answers.</summary>
+/// <summary>A group's batch of answers.</summary>
 internal sealed class AnswerBatchTarget : FuzzTarget
 {
     public override string Name => "answer-batch";

@@ -4,7 +4,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What a silo answers a client: every call ends, and with an exception that says what is known.</summary>
+/// <summary>A silo's replies to a client. Every call must end, and may fail only with a documented exception.</summary>
 /// <remarks>Byte 0 of an input says which call, byte 1 the reply's status; the rest are the answers.</remarks>
 internal sealed class ClientAnswerTarget : FuzzTarget
 {
@@ -78,7 +78,10 @@ internal sealed class ClientAnswerTarget : FuzzTarget
         return writer.ToArray();
     }
 
-    /// <summary>Opens a session, unless that is what the input is to answer; then gives the input's answers.</summary>
+    /// <summary>
+    /// Replies with the input's answers. A request to open a session succeeds instead, unless the input is meant for
+    /// it.
+    /// </summary>
     private sealed class Connection(byte[] input) : IStoreConnection
     {
         public ValueTask<StoreRoutes?> GetRoutesAsync() => ValueTask.FromResult<StoreRoutes?>(s_routes);

@@ -8,8 +8,10 @@ namespace Orleans.Raft.Fuzz;
 /// A program's command line, with one argument per input line. A refusal must be one line long. An accepted command
 /// line must mean the same as an independent reading of it.
 /// </summary>
-/// <param name="command">The program's root command, or one below it: then its name comes before the input.</param>
-/// <param name="grammar">A line for each option: its name and values it takes; none follows a flag.</param>
+/// <param name="command">
+/// The program's root command or a subcommand. A subcommand's name is put before the input.
+/// </param>
+/// <param name="grammar">One line for each option, with its name and sample values. A flag has no values.</param>
 internal abstract class CommandLineTarget(Command command, params string[] grammar) : FuzzTarget
 {
     private readonly Command? _parent = command.Parents.OfType<Command>().SingleOrDefault();
@@ -91,16 +93,19 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
 
     public override long AllocationBound(int inputLength) => 500_000 + (5_000L * inputLength);
 
-    /// <summary>Whether <c>true</c> or <c>false</c> after a flag is the flag's.</summary>
+    /// <summary>Whether <c>true</c> or <c>false</c> after a flag is the flag's value.</summary>
     protected virtual bool FlagsTakeWords => true;
 
-    /// <summary>What follows the options.</summary>
+    /// <summary>Generates the words that follow the options.</summary>
     protected virtual string[] Words(FuzzRandom random) => [];
 
-    /// <summary>What the program does to its arguments before they are parsed.</summary>
+    /// <summary>Rearranges the arguments as the program does before it parses them.</summary>
     protected virtual string[] Arrange(string[] arguments) => arguments;
 
-    /// <summary>What the program reads of it; null, or an <see cref="ArgumentException"/>, if it refuses.</summary>
+    /// <summary>
+    /// Reads the options as the program does. Returns null or throws <see cref="ArgumentException"/> if the program
+    /// refuses them.
+    /// </summary>
     protected abstract object? Meaning(ParseResult parsed);
 
     /// <summary>Throws unless the parsed meaning matches the arguments.</summary>
@@ -117,7 +122,9 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
             throw new FindingException($"refused with no line or several: {problem}");
     }
 
-    /// <summary>Options and values from the left; the rest are the words from the first that is neither.</summary>
+    /// <summary>
+    /// Reads options and their values from the left. The first other argument begins the remaining words.
+    /// </summary>
     private (Dictionary<string, string> Said, string[] Words) Scan(string[] arguments)
     {
         var said = new Dictionary<string, string>();
@@ -145,7 +152,9 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
     {
         public string? this[string name] => values.GetValueOrDefault(name);
 
-        /// <summary>Throws unless the option means that, or was left out and that is its default.</summary>
+        /// <summary>
+        /// Throws unless the parsed value matches the option's text, or the default if the option was left out.
+        /// </summary>
         public void Require(string name, object? meant, object? otherwise)
         {
             bool isMeant = this[name] is { } text

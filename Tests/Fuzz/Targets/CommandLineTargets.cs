@@ -11,7 +11,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>The command line of the embedded host.</summary>
 internal sealed class EmbeddedOptionsTarget : CommandLineTarget
 {
-    // One for each node, whatever their number.
+    // Enough zones for the largest number of nodes.
     private static readonly string s_zones = string.Join(',', Enumerable.Range(0, 64).Select(i => i % 3 == 0 ? "" : "z"));
 
     private readonly EmbeddedArguments _arguments;

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What nodes and the cluster's controller tell each other.</summary>
+/// <summary>The frames between nodes and the cluster's controller.</summary>
 internal sealed class ControlFrameTarget : FuzzTarget
 {
     private const int ChecksumAt = 4;
@@ -131,7 +131,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
     private static NodeName AnyNode(FuzzRandom random) => new("n" + random.Text(6));
 }
 
-/// <summary>What administrators ask.</summary>
+/// <summary>Encoded administration requests.</summary>
 internal sealed class AdministrationRequestTarget : FuzzTarget
 {
     public override string Name => "administration-request";

@@ -123,11 +123,11 @@ internal sealed class LogRecordsTarget : FuzzTarget
         }
     }
 
-    /// <summary>Whatever the records say, a group's log is whole after its snapshot.</summary>
+    /// <summary>Whatever the records say, a group's log has no gap after its snapshot.</summary>
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.Content is not RecoveredLog log) return;
-        if (log.Segments.Count == 0) throw new FindingException("a log without segments was taken for whole");
+        if (log.Segments.Count == 0) throw new FindingException("a log without segments was accepted");
         foreach (GroupLog group in log.Groups.Values)
         {
             RecoveredReplica replica = group.ToRecovered();

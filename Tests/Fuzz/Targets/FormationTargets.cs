@@ -119,7 +119,7 @@ internal sealed class FormationMessageTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 8_000 + (16L * inputLength);
 }
 
-/// <summary>What a formed node keeps on its disk and tells clients.</summary>
+/// <summary>The record that a formed node keeps on its disk and sends to clients.</summary>
 internal sealed class FormationRecordTarget : FuzzTarget
 {
     public override string Name => "formation-record";
@@ -146,7 +146,7 @@ internal sealed class FormationRecordTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 8_000 + (64L * inputLength);
 }
 
-/// <summary>What a node is configured for, as it tells others.</summary>
+/// <summary>The plan that a node is configured with and sends to other nodes.</summary>
 internal sealed class FormationPlanTarget : FuzzTarget
 {
     public override string Name => "formation-plan";
@@ -169,7 +169,7 @@ internal sealed class FormationPlanTarget : FuzzTarget
     {
         if (reading.Content is not FormationPlan plan) return;
         RequireSame(input, plan.Encode(), oneForm: false);
-        // Any two plans can be told apart in words.
+        // Describing the difference between any two plans must not throw.
         plan.DifferenceTo(FuzzFormation.Plan);
         FuzzFormation.Plan.DifferenceTo(plan);
     }
@@ -226,7 +226,7 @@ internal sealed class ConfigurationTarget : FuzzTarget
             configuration.Outgoing);
     }
 
-    // A member of three bytes becomes sixteen bytes and a name, is sorted and looked up.
+    // A member of three bytes takes sixteen bytes and a name in memory. Sorting and look-ups take more.
     public override long AllocationBound(int inputLength) => 4_000 + (150L * inputLength);
 }
 

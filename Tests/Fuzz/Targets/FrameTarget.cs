@@ -25,8 +25,10 @@ internal sealed class FrameTarget : FuzzTarget
 
     public override byte[] Repair(byte[] input) => RepairFrame([.. input], at: 0);
 
-    /// <summary>Recomputes the header's and all messages' checksums; a length beyond the end is cut to it, or left
-    /// where the message's content shows that it is one to keep.</summary>
+    /// <summary>
+    /// Recomputes the checksums of the header and all messages. A length that reaches beyond the frame is cut to fit,
+    /// unless it is 1 MiB or more.
+    /// </summary>
     public static byte[] RepairFrame(byte[] input, int at)
     {
         Span<byte> frame = input.AsSpan(Math.Min(at, input.Length));
@@ -38,7 +40,7 @@ internal sealed class FrameTarget : FuzzTarget
         {
             int most = rest.Length - FrameFormat.MessageHeaderBytes;
             uint length = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-            // A length that is off the end by far stays, with a right checksum of its own: the reader must see it.
+            // A far too large length is kept and gets a valid checksum, so that the reader has to detect it.
             if (length > most && length < 1 << 20) BinaryPrimitives.WriteUInt32LittleEndian(rest, length = (uint)most);
             BinaryPrimitives.WriteUInt16LittleEndian(rest[4..], FrameFormat.LengthCheck(rest[..4]));
             if (length > most) break;

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>Transactions, and the steps of those over several groups.</summary>
 internal static class FuzzSteps
 {
-    /// <summary>Ids and epochs are few, so that steps meet each other.</summary>
+    /// <summary>Ids and epochs are few, so that steps often refer to the same transaction.</summary>
     public static byte[] Any(FuzzRandom random)
     {
         var id = new TransactionId(1, (ulong)random.Below(3));

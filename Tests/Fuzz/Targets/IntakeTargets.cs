@@ -7,7 +7,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Whatever arrives at a node of a formed cluster.</summary>
+/// <summary>Frames that arrive at a node of a formed cluster.</summary>
 internal sealed class FrameIntakeTarget : FuzzTarget
 {
     private readonly FrameWriter _writer = new();
@@ -88,7 +88,7 @@ internal sealed class FrameIntakeTarget : FuzzTarget
     }
 }
 
-/// <summary>Whatever arrives at a node that is not part of a cluster yet, or just became one.</summary>
+/// <summary>Frames that arrive at a node that is not part of a cluster yet, or has just become part of one.</summary>
 /// <remarks>The first byte of an input says which node; the rest is the frame.</remarks>
 internal sealed class FormationIntakeTarget : FuzzTarget
 {
@@ -127,7 +127,7 @@ internal sealed class FormationIntakeTarget : FuzzTarget
         {
             if (formation.Formed.Exception!.InnerException is not FormationException)
                 throw new FindingException($"failed with {formation.Formed.Exception.InnerException}");
-            if (input[0] % 2 == 1) throw new FindingException("a formed node was talked out of its cluster");
+            if (input[0] % 2 == 1) throw new FindingException("a frame made a formed node fail");
             return;
         }
         NodeName self = FuzzFormation.Nodes[input[0] % 3];

@@ -5,7 +5,7 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Arguments of a program, one a line of the input.</summary>
+/// <summary>A program's arguments, one per line of the input.</summary>
 internal static class FuzzArguments
 {
     public static byte[] Encode(IEnumerable<string> arguments) => Encoding.UTF8.GetBytes(string.Join('\n', arguments));
@@ -88,7 +88,7 @@ internal sealed class BenchOptionsTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 300_000 + (2_000L * inputLength);
 }
 
-/// <summary>What an etcd answers the measuring program.</summary>
+/// <summary>The answers that etcd gives to the benchmark program.</summary>
 internal sealed class EtcdAnswerTarget : FuzzTarget
 {
     public override string Name => "etcd-answers";
@@ -129,7 +129,7 @@ internal sealed class EtcdAnswerTarget : FuzzTarget
         }
     }
 
-    // A text of one byte, which a later one replaces, takes 32.
+    // A one-byte text allocates 32 bytes, even if a later text replaces it.
     public override long AllocationBound(int inputLength) => 8_000 + (24L * inputLength);
 
     private static byte[] Inner(FuzzRandom random)

@@ -22,7 +22,7 @@ internal abstract class RowFileTarget : FuzzTarget
         }
     }
 
-    /// <summary>What was read is the same when it is written in the plainest way and read again.</summary>
+    /// <summary>The rows must stay the same when they are written in the plainest form and read again.</summary>
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.Content is not List<TransferRow> { Count: > 0 } rows) return;

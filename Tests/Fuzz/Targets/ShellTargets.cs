@@ -75,7 +75,7 @@ internal static class FuzzLines
         _ => Encoding.UTF8.GetBytes(random.Text(8)),
     };
 
-    /// <summary>A word of any bytes, so that it reads back to them.</summary>
+    /// <summary>Quotes any bytes as one word that the shell parses back to the same bytes.</summary>
     public static byte[] Quoted(ReadOnlySpan<byte> bytes) =>
         Encoding.UTF8.GetBytes($"\"{ByteText.Escape(bytes).Replace("\"", "\\\"", StringComparison.Ordinal)}\"");
 }
@@ -206,7 +206,7 @@ internal sealed class ShellLinesTarget : FuzzTarget
     }
 }
 
-/// <summary>Lines of a stream, of any length and with any ends.</summary>
+/// <summary>Lines of a stream, of any length and with any line endings.</summary>
 internal sealed class LineReaderTarget : FuzzTarget
 {
     private const int LineMaxBytes = 64;
@@ -248,7 +248,7 @@ internal sealed class LineReaderTarget : FuzzTarget
         for (int i = 0; i < lines.Count; i++)
         {
             if (lines[i] is null != expected[i] is null)
-                throw new FindingException($"line {i + 1} is too long or is not");
+                throw new FindingException($"the length limit was applied wrongly to line {i + 1}");
             RequireSame(lines[i], expected[i]);
         }
     }

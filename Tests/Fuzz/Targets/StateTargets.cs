@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What a log entry or a read says, to a group's state: two replicas must agree whatever it is.</summary>
+/// <summary>Applies a log entry or a read to a group's state. Two replicas must agree for every input.</summary>
 internal sealed class ApplyTarget : FuzzTarget
 {
     public static readonly GroupDescriptor Descriptor = new(new GroupId(1), [], [(byte)'g'], 1, 1,

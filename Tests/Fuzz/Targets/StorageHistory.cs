@@ -32,7 +32,7 @@ internal sealed class StorageHistory
 
     public StoreId Store { get; private set; }
 
-    /// <summary>What was durable once that batch was.</summary>
+    /// <summary>The durable content after the given batch was flushed.</summary>
     public string ContentAfter(ulong sequence)
     {
         string content = "";
@@ -131,7 +131,7 @@ internal sealed class StorageHistory
 
     private void FindBatches() => Batches.AddRange(BatchesOf(Image));
 
-    /// <summary>The batches that are whole and stand where the one before ends.</summary>
+    /// <summary>The intact batches that follow each other without a gap.</summary>
     private IEnumerable<StoredBatch> BatchesOf(StorageImage image)
     {
         foreach ((string path, byte[] content) in image.Files)

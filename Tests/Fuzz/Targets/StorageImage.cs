@@ -45,7 +45,7 @@ internal sealed class StorageImage
         return bytes.ToArray();
     }
 
-    /// <summary>Null if the bytes are no image.</summary>
+    /// <summary>Null if the bytes are not an image.</summary>
     public static StorageImage? Decode(byte[] input)
     {
         const int MostBytes = 1 << 20;

@@ -158,7 +158,7 @@ internal sealed class StorageTarget : FuzzTarget
         }
     }
 
-    /// <summary>A file as it was before, as from a backup or a lost write.</summary>
+    /// <summary>Replaces a file with an earlier version, as a restored backup or a lost write would.</summary>
     private void TakeEarlier(FuzzRandom random, StorageImage image, string path)
     {
         List<StorageImage> earlier = History(image.History % Histories).Earlier;

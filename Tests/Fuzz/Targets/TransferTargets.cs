@@ -7,7 +7,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>One line of a file to import.</summary>
 internal abstract class TransferTarget(ITransferFormat format) : FuzzTarget
 {
-    public override bool GeneratesValid => false; // Some lines are foreign ones.
+    public override bool GeneratesValid => false; // Some lines imitate other programs and may be invalid.
 
     public override byte[] Generate(FuzzRandom random)
     {
@@ -41,7 +41,7 @@ internal abstract class TransferTarget(ITransferFormat format) : FuzzTarget
         if (row.Family != again.Family) throw new FindingException($"{row.Family} became {again.Family}");
     }
 
-    // Messages of exceptions repeat some of the line, twice as long in memory.
+    // Exception messages quote a part of the line, at two bytes per character.
     public override long AllocationBound(int inputLength) => 12_000 + (60L * inputLength);
 
     protected abstract byte[] Foreign(FuzzRandom random);
