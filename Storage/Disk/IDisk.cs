@@ -60,6 +60,10 @@ public interface IDiskFile : IAsyncDisposable
 
     /// <summary>Writes, then flushes, as one request.</summary>
     ValueTask WriteAndFlushAsync(long offset, ReadOnlyMemory<byte> bytes);
+
+    /// <summary>Gives an empty file a length and the space for it, without writing. The file then reads as zeros.
+    /// False if the file system does not do that; the caller then writes the zeros.</summary>
+    ValueTask<bool> TryAllocateAsync(long length) => new(false);
 }
 
 /// <summary>What kind of failure a disk reported.</summary>

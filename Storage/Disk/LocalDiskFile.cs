@@ -5,6 +5,9 @@ namespace Orleans.Raft.Storage;
 /// <summary>A real open file; all its operations run on one <see cref="DiskThread"/>.</summary>
 internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk) : IDiskFile
 {
+    /// <summary>Flushed writes of this size do not stay in the cache: the log is read only at a start.</summary>
+    private const int UncachedBytes = 256 << 10;
+
     private long _length = RandomAccess.GetLength(handle);
     private bool _lengthChanged = true;
 
@@ -42,8 +45,15 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
         {
             Write(offset, bytes.Span);
             Flush();
+            if (flushToDisk && bytes.Length >= UncachedBytes) UnixSystemCalls.DropCache(handle, offset, bytes.Length);
             return true;
         }));
+
+    public ValueTask<bool> TryAllocateAsync(long length) => new(thread.RunAsync("allocate", path, () =>
+    {
+        _lengthChanged = true;
+        return UnixSystemCalls.TryAllocate(handle, length);
+    }));
 
     public ValueTask DisposeAsync() => handle.IsClosed
         ? ValueTask.CompletedTask

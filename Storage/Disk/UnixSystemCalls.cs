@@ -3,18 +3,22 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What the BCL cannot do on Unix: flush a directory, flush a file and report every error, and lock a file in
-/// any case.</summary>
+/// <summary>What the BCL cannot do on Unix: flush a directory, flush a file and report every error, lock a file in any
+/// case, and manage an open file's space and cache.</summary>
 internal static partial class UnixSystemCalls
 {
     private const int LockExclusive = 2;
     private const int LockNonBlocking = 4;
     private const int FullFlush = 51; // F_FULLFSYNC of macOS.
+    private const int DoNotNeed = 4; // POSIX_FADV_DONTNEED of Linux.
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
     private const int NoSuchControl = 25;
     private static readonly int NotSupported = OperatingSystem.IsMacOS() ? 45 : 95;
     private static readonly int CloseOnExec = OperatingSystem.IsMacOS() ? 0x1000000 : 0x80000;
+
+    /// <summary>Whether this is Linux with an off_t of 64 bits.</summary>
+    private static bool HasLinuxOffsets => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
     /// <summary>Makes a file's bytes durable, and as much metadata as reading them needs.</summary>
     /// <param name="hasNewLength">False if the file has the length that it had when it was last flushed: Linux then
@@ -43,6 +47,16 @@ internal static partial class UnixSystemCalls
     public static bool TryLock(SafeFileHandle file) =>
         Repeat((int)file.DangerousGetHandle(), static descriptor =>
             flock(descriptor, LockExclusive | LockNonBlocking)) == 0;
+
+    /// <inheritdoc cref="IDiskFile.TryAllocateAsync"/>
+    public static bool TryAllocate(SafeFileHandle file, long length) =>
+        HasLinuxOffsets && fallocate((int)file.DangerousGetHandle(), mode: 0, offset: 0, length) == 0;
+
+    /// <summary>Advises Linux to free the cache of flushed bytes. Nothing depends on whether it does.</summary>
+    public static void DropCache(SafeFileHandle file, long offset, long length)
+    {
+        if (HasLinuxOffsets) _ = posix_fadvise((int)file.DangerousGetHandle(), offset, length, DoNotNeed);
+    }
 
     /// <summary>Makes a system call again as long as a signal interrupts it: until then it has done nothing, and that
     /// is no failure.</summary>
@@ -91,4 +105,12 @@ internal static partial class UnixSystemCalls
     [LibraryImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int flock(int descriptor, int operation);
+
+    [LibraryImport("libc")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int fallocate(int descriptor, int mode, long offset, long length);
+
+    [LibraryImport("libc")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int posix_fadvise(int descriptor, long offset, long length, int advice);
 }

@@ -14,6 +14,13 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     /// <summary>A new store waits until its first segment is filled and read again, so that one is small.</summary>
     private const int FirstMaxBytes = 1 << 20;
 
+    /// <summary>A flush into space that was never written also changes the file system's metadata. Zeros written ahead
+    /// avoid that, but double the bytes that the disk must take. From this size of batches on, that costs more.</summary>
+    private const int LargeBatchBytes = 128 << 10;
+
+    // The batches since the last segment was prepared: how many bytes were in large ones, less those in small ones.
+    private long _largeBatchSurplus;
+
     private Task<LogSegment>? _prepared;
     private readonly Stack<LogSegment> _spare = [];
     private Task _deleting = Task.CompletedTask;
@@ -45,7 +52,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     public static async ValueTask CreateFirstAsync(IDisk disk, StoreId store, int segmentBytes)
     {
         int bytes = Math.Min(segmentBytes, FirstMaxBytes);
-        LogSegment segment = await MakeAsync(disk, store, bytes, 1, null, new ActivityGate());
+        LogSegment segment = await MakeAsync(disk, store, bytes, 1, null, needsZeros: true, new ActivityGate());
         await using IDiskFile file = segment.File;
         var batch = new LogBuffer(LogFormat.Seed(store));
         batch.Follow(LogFormat.SegmentHeader(segment.Id, store));
@@ -79,11 +86,14 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     /// <summary>Takes over a segment that was prepared before a restart.</summary>
     public void Adopt(LogSegment prepared) => _prepared = Task.FromResult(prepared);
 
+    public void NoteBatch(int bytes) => _largeBatchSurplus += bytes >= LargeBatchBytes ? bytes : -bytes;
+
     public void PrepareAhead(ulong id)
     {
         if (_prepared is not null) return;
         _spare.TryPop(out LogSegment? spare);
-        _prepared = PrepareAsync(id, spare);
+        _prepared = PrepareAsync(id, spare, needsZeros: _largeBatchSurplus <= 0);
+        _largeBatchSurplus = 0;
     }
 
     /// <summary>Completes when that segment can be taken.</summary>
@@ -141,12 +151,12 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         foreach (LogSegment spare in _spare) await spare.File.DisposeAsync();
     }
 
-    private async Task<LogSegment> PrepareAsync(ulong id, LogSegment? spare)
+    private async Task<LogSegment> PrepareAsync(ulong id, LogSegment? spare, bool needsZeros)
     {
         gate.Enter();
         try
         {
-            return await MakeAsync(disk, store, segmentBytes, id, spare, gate);
+            return await MakeAsync(disk, store, segmentBytes, id, spare, needsZeros, gate);
         }
         finally
         {
@@ -178,7 +188,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     }
 
     private static async ValueTask<LogSegment> MakeAsync(
-        IDisk disk, StoreId store, int segmentBytes, ulong id, LogSegment? spare, ActivityGate gate)
+        IDisk disk, StoreId store, int segmentBytes, ulong id, LogSegment? spare, bool needsZeros, ActivityGate gate)
     {
         string path = LogSegment.PathOf(id);
         string temporary = path + DataDirectory.TemporarySuffix;
@@ -193,7 +203,9 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         {
             await using IDiskFile making = await disk.OpenAsync(temporary, create: spare is null);
             gate.ThrowIfClosed();
-            if (spare is null) await FillAsync(making, segmentBytes, gate);
+            bool hasLength = spare is not null || (!needsZeros && await making.TryAllocateAsync(segmentBytes));
+            gate.ThrowIfClosed();
+            if (!hasLength) await FillAsync(making, segmentBytes, gate);
             await making.WriteAndFlushAsync(0, LogFormat.SegmentHeader(id, store));
             gate.ThrowIfClosed();
         }

@@ -173,6 +173,7 @@ internal sealed partial class WriteAheadLog : IBatchWriter
         if (isMeasured) LogMetrics.Flushed(_options.Time.GetElapsedTime(start), pages.Length);
         _nextSequence++;
         Head.EndBytes += _batch.LengthBytes;
+        _supply.NoteBatch(_batch.LengthBytes);
         _batch.Written();
         Head.LengthBytes = Math.Max(Head.LengthBytes, Head.EndBytes);
     }
