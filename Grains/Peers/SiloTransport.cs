@@ -21,10 +21,10 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
 
     // The scheduler is hidden: to run a continuation inline, it would block a thread of the loop and wait for the loop.
-    public Task Deliver(byte[] frame, string node) => Task.Factory.StartNew(() => Receive(frame, node),
+    public Task Deliver(PooledFrame frame, string node) => Task.Factory.StartNew(() => Receive(frame, node),
         CancellationToken.None, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler, _intake);
 
-    public Task Pass(byte[] frame, string node)
+    public Task Pass(PooledFrame frame, string node)
     {
         _ = Deliver(frame, node);
         return Task.CompletedTask;
@@ -49,11 +49,12 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
             ? await here.Replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch))
             : GroupReply.Of(GroupReplyStatus.Unavailable), nodes.SiloName);
 
-    private void Receive(byte[] frame, string node)
+    private void Receive(PooledFrame frame, string node)
     {
         try
         {
-            nodes.Find(new NodeName(node))?.Store?.Receive(frame);
+            using PooledFrame.Content content = frame.Take();
+            if (!content.Bytes.IsEmpty) nodes.Find(new NodeName(node))?.Store?.Receive(content.Bytes);
         }
         // Nobody waits for most frames.
         catch (Exception failure)

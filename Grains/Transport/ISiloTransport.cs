@@ -12,11 +12,11 @@ internal interface ISiloTransport : IGrainService
     /// <summary>Takes a frame for a node; it may hold messages of many groups. The frame is lost if this silo does not
     /// host the node. The reply says only that the frame arrived.</summary>
     [Alias("Deliver"), ResponseTimeout("00:00:01")]
-    Task Deliver([Immutable] byte[] frame, string node);
+    Task Deliver([Immutable] PooledFrame frame, string node);
 
     /// <summary>Does the same without a reply; see <see cref="FrameWindow"/>.</summary>
     [Alias("Pass"), OneWay]
-    Task Pass([Immutable] byte[] frame, string node);
+    Task Pass([Immutable] PooledFrame frame, string node);
 
     /// <summary>Says that a silo is about to stop. Its nodes must not be given leadership any more.</summary>
     [Alias("NoteLeaving"), OneWay]

@@ -19,7 +19,7 @@ internal sealed class SiloNetwork(
 
     public ValueTask SendAsync(NodeName to, ReadOnlyMemory<byte> frame) =>
         (places.Find(to) ?? places.FindLeaving(to)) is { } address
-            ? DeliverAsync(to, address, frame.ToArray())
+            ? DeliverAsync(to, address, frame)
             : ValueTask.CompletedTask;
 
     /// <summary>Whether a node is on no silo that could be asked.</summary>
@@ -54,10 +54,11 @@ internal sealed class SiloNetwork(
     public Task<StoreKnowledgeMessage?> WaitForKnowledgeAsync(SiloAddress silo, Guid seen) =>
         SiloAt(silo).Transport.WaitForKnowledge(seen);
 
-    private async ValueTask DeliverAsync(NodeName to, SiloAddress address, byte[] frame)
+    private async ValueTask DeliverAsync(NodeName to, SiloAddress address, ReadOnlyMemory<byte> bytes)
     {
+        var frame = PooledFrame.CopyOf(bytes.Span);
         RemoteSilo silo = SiloAt(address);
-        bool waits = !silo.Window.TryPass(frame.Length);
+        bool waits = !silo.Window.TryPass(bytes.Length);
         try
         {
             if (waits) await silo.Transport.Deliver(frame, to.Value).WaitAsync(options.Value.FrameTimeout);
@@ -70,7 +71,7 @@ internal sealed class SiloNetwork(
 #pragma warning restore CA1031
         {
             silo.Window.NoteReply(came: false);
-            NetworkLog.Lost(logger, to, frame.Length, failure.Message);
+            NetworkLog.Lost(logger, to, bytes.Length, failure.Message);
         }
     }
 

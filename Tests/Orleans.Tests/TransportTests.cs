@@ -94,8 +94,9 @@ public sealed class TransportTests : IAsyncLifetime
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
             // Frames of liveness and of the controller are sent separately from those of replicas.
-            if (context.MethodName is not ("Deliver" or "Pass") || context.Request.GetArgument(0) is not byte[] frame
-                || FrameReader.TryOpen(frame, out FrameHeader header, out _) != FrameStatus.Ok)
+            if (context.MethodName is not ("Deliver" or "Pass")
+                || context.Request.GetArgument(0) is not PooledFrame frame
+                || FrameReader.TryOpen(frame.Bytes, out FrameHeader header, out _) != FrameStatus.Ok)
             {
                 await context.Invoke();
                 return;
