@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -67,6 +68,7 @@ internal ref struct EncodedRow
     public ReadOnlySpan<byte> Key;
     public ReadOnlySpan<byte> Value;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A restore would end before this is optimised.
     public static bool TryRead(scoped ref ByteReader reader, out EncodedRow row)
     {
         row = default;

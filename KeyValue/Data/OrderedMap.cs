@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -158,6 +159,7 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>Adds a key without a search, if it is above all others and the last leaf has room.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // New processes need it most, to load their rows.
     private bool TryAddLast(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
     {
         MapPath path = default;

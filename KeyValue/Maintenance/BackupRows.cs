@@ -32,6 +32,10 @@ public static class BackupRows
             : row with { TimeToLiveMilliseconds = Math.Max(1, row.TimeToLiveMilliseconds - passed) });
     }
 
+    /// <summary>Gathers rows into pages. They are short, because one row may have megabytes.</summary>
+    public static IAsyncEnumerable<ArraySegment<BackupRow>> InPages(IAsyncEnumerable<BackupRow> rows) =>
+        rows.Chunk(8).Select(static page => new ArraySegment<BackupRow>(page));
+
     private static bool AreSame(in BackupRow one, in BackupRow other) =>
         one.Version == other.Version && one.Value.Span.SequenceEqual(other.Value.Span)
         && (one.TimeToLiveMilliseconds == 0) == (other.TimeToLiveMilliseconds == 0)

@@ -4,28 +4,12 @@ using System.Text;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A backup that can be read more than once.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IBackup
-{
-    /// <summary>Tells this backup from all others, in a form that people can read.</summary>
-    string Name { get; }
-
-    /// <inheritdoc cref="ClusterImage.HighestVersion"/>
-    long HighestVersion { get; }
-
-    /// <summary>The earlier backup that this one builds on; null if there is none.</summary>
-    IBackup? Earlier { get; }
-
-    /// <summary>All rows of the cluster, by key and then by family.</summary>
-    IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken);
-}
-
 /// <summary>Fills a new cluster from a backup.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterRestore(KvClient client, IBackup backup)
 {
     private readonly RestoreSplits _splits = new(client);
+    private bool _wasEmpty;
 
     /// <summary>The key of a row that exists only while a restore is unfinished. It holds the backup's name.</summary>
     public static ReadOnlyMemory<byte> MarkerKey { get; } = "~orleans/restore"u8.ToArray();
@@ -49,16 +33,18 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             ? FloorOf(marker)
             : await BeginAsync(cancellationToken);
         HasBegun = true;
-        IAsyncEnumerable<BackupRow> rows = backup.ReadAsync(cancellationToken).Where(IsData).Select(row =>
-        {
-            if (++done % 1024 == 0) progress?.Invoke(done, total);
-            return row;
-        });
         // No image can be taken while groups split, so it comes first.
-        await using ClusterImage present = await ClusterImage.TakeAsync(client, cancellationToken);
+        await using ClusterImage? present = _wasEmpty ? null : await ClusterImage.TakeAsync(client, cancellationToken);
+        IAsyncEnumerable<ArraySegment<BackupRow>> pages = ReadDataAsync(cancellationToken).Select(page =>
+        {
+            progress?.Invoke(done += page.Count, total);
+            return page;
+        });
+        if (present is not null)
+            pages = BackupRows.InPages(BackupRows.Changes(
+                present.ReadAsync(cancellationToken).Where(IsData), pages.SelectMany(page => page)));
         await using var loader = new RowLoader(client, floor, cancellationToken);
-        rows = BackupRows.Changes(present.ReadAsync(cancellationToken).Where(IsData), rows);
-        await Tasks.AwaitAllAsync([_splits.RunAsync(cancellationToken), loader.LoadAsync(rows)]);
+        await Tasks.AwaitAllAsync([_splits.RunAsync(cancellationToken), loader.LoadAsync(pages)]);
         MetNewerRows = loader.MetNewerRows;
         await client.DeleteAsync(MarkerKey, default, cancellationToken);
         return total;
@@ -74,17 +60,24 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
                 || key.StartsWith("~orleans/leaders/"u8) || key.SequenceEqual(MarkerKey.Span));
     }
 
+    private IAsyncEnumerable<ArraySegment<BackupRow>> ReadDataAsync(CancellationToken token) =>
+        backup.ReadPagesAsync(token).Select(page =>
+            page[^1].Key.Span[0] < '~' ? page : new ArraySegment<BackupRow>([.. page.Where(IsData)]));
+
     private async Task<long> CheckBackupAsync(CancellationToken token)
     {
         if (backup.HighestVersion is < 0 or > Operation.MaxVersionFloor)
             throw new AdministrationRefusedException("The backup's versions are out of range; nothing was written.");
         StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
-        await foreach (BackupRow row in backup.ReadAsync(token).Where(IsData))
+        await foreach (ArraySegment<BackupRow> page in ReadDataAsync(token))
         {
-            limits.Check(row.Key, row.Value);
-            _splits.Add(row);
-            rows++;
+            foreach (ref readonly BackupRow row in page.AsSpan())
+            {
+                limits.Check(row.Key, row.Value);
+                _splits.Add(row);
+            }
+            rows += page.Count;
         }
         return rows;
     }
@@ -124,7 +117,8 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         await using (ClusterImage image = await ClusterImage.TakeAsync(client, token))
         {
             highest = image.HighestVersion;
-            if (!await image.ReadAsync(token).AnyAsync(IsData, token)) return highest;
+            _wasEmpty = !await image.ReadAsync(token).AnyAsync(IsData, token);
+            if (_wasEmpty) return highest;
         }
         for (IBackup? earlier = backup.Earlier; earlier is not null; earlier = earlier.Earlier)
             if (await ClusterHoldsAsync(earlier, token)) return highest;

@@ -8,10 +8,10 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
 {
     /// <summary>With more under way, attempts on a slow cluster would time out and be sent twice.</summary>
-    private const int LoadBytes = 400 << 10;
+    private const int LoadBytes = 900 << 10;
 
-    /// <summary>A client has one batch on its way to a group, so each load that is under way has its own.</summary>
-    private const int Lanes = 4;
+    /// <summary>A client sends one batch at a time to a group, so each load under way needs its own client.</summary>
+    private const int Lanes = 3;
 
     private readonly List<Lane> _lanes = [];
     private int _loads;
@@ -34,19 +34,23 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
         }
     }
 
-    public async Task LoadAsync(IAsyncEnumerable<BackupRow> rows)
+    public async Task LoadAsync(IAsyncEnumerable<ArraySegment<BackupRow>> pages)
     {
         int mostBytes = Math.Min(LoadBytes, client.Limits.MaxBatchBytes), bytes = 0;
         Lane lane = await NextLaneAsync();
-        await foreach (BackupRow row in rows)
+        await foreach (ArraySegment<BackupRow> page in pages)
         {
-            if (bytes > 0 && bytes + row.MostBytes > mostBytes)
+            for (int i = 0; i < page.Count; i++)
             {
-                lane.Work = SendAsync(lane);
-                (lane, bytes) = (await NextLaneAsync(), 0);
+                int rowBytes = page[i].MostBytes;
+                if (bytes > 0 && bytes + rowBytes > mostBytes)
+                {
+                    lane.Work = SendAsync(lane);
+                    (lane, bytes) = (await NextLaneAsync(), 0);
+                }
+                lane.Rows.Add(page[i]);
+                bytes += rowBytes;
             }
-            lane.Rows.Add(row);
-            bytes += row.MostBytes;
         }
         lane.Work = SendAsync(lane);
         await Tasks.AwaitAllAsync([.. _lanes.Select(each => each.Work)]);

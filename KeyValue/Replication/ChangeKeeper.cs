@@ -34,6 +34,7 @@ internal sealed class ChangeKeeper
     // Null while nobody watches.
     private ChangeRing? _ring;
     private int _sinceMark;
+    private long _loadedBytes;
     private bool _isMarked;
     private TimeSpan? _markedAt;
 
@@ -67,6 +68,9 @@ internal sealed class ChangeKeeper
 
     public void NoteApplied(in LogEntry entry, in EntryEffects effects)
     {
+        // A restore would fill the small ring of an unwatched group many times over.
+        if (!_isMarked && _replica.State.LoadedBytes > _loadedBytes) _ring = null;
+        _loadedBytes = _replica.State.LoadedBytes;
         if (_ring is not null && _entry.All.Count > 0)
         {
             _ring.Add(_entry.All, _isMarked ? MostBytes : MostUnaskedBytes);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -36,6 +37,7 @@ public sealed partial class GroupState
     }
 
     /// <returns>Mismatch if some rows were left out because they have been written since the restore began.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Too few calls to be optimised otherwise.
     private AnswerStatus Load(in ParsedOperation load)
     {
         var rows = new ByteReader(load.Writes);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Core;
 
@@ -36,6 +37,7 @@ public static class Crc32C
         return ~state;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Precompiled code makes a call per eight bytes.
     private static uint AppendThreeLanes(uint state, ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<byte> first = bytes[..LaneBytes];

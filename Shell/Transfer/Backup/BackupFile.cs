@@ -30,12 +30,13 @@ internal sealed class BackupFile : IBackup
     IBackup? IBackup.Earlier => Earlier;
 
     /// <summary>The rows and deletions of this file alone.</summary>
-    public IEnumerable<BackupRow> ReadOwnRows(CancellationToken cancellationToken)
-    {
-        using var reader = new BackupReader(_file, Path);
-        if (reader.ReadHead() != Head) throw new IOException($"'{Path}' changed while it was open");
-        foreach (BackupRow row in reader.ReadRows(Head, cancellationToken)) yield return row;
-    }
+    public IEnumerable<BackupRow> ReadOwnRows(CancellationToken cancellationToken) =>
+        ReadOwnPages(cancellationToken).SelectMany(page => page);
+
+    public IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken) =>
+        Head.Since is null
+            ? ReadOwnPages(cancellationToken).ToAsyncEnumerable()
+            : BackupRows.InPages(ReadAsync(cancellationToken));
 
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken)
     {
@@ -46,4 +47,11 @@ internal sealed class BackupFile : IBackup
     /// <summary>All rows, with the time that they have left at a later moment.</summary>
     public IAsyncEnumerable<BackupRow> ReadAsOfAsync(DateTimeOffset moment, CancellationToken cancellationToken) =>
         BackupRows.Age(ReadAsync(cancellationToken), moment - Head.Moment);
+
+    private IEnumerable<ArraySegment<BackupRow>> ReadOwnPages(CancellationToken cancellationToken)
+    {
+        using var reader = new BackupReader(_file, Path);
+        if (reader.ReadHead() != Head) throw new IOException($"'{Path}' changed while it was open");
+        foreach (ArraySegment<BackupRow> page in reader.ReadPages(Head, cancellationToken)) yield return page;
+    }
 }

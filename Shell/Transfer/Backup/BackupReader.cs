@@ -14,6 +14,8 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
 
     private readonly Decompressor _decompressor = new();
     private byte[] _buffer = [];
+    private BackupRow[] _page = new BackupRow[256];
+    private BackupRow _lastRow;
     private long _position;
     private uint _checksum;
 
@@ -37,27 +39,39 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
         }
     }
 
-    /// <summary>The rows after the head. They stay valid when later ones are read.</summary>
+    /// <summary>The rows after the head, block by block. The next block reuses the page, but not the keys and values.
+    /// </summary>
     /// <exception cref="ShellException">The file is damaged or cut short.</exception>
-    public IEnumerable<BackupRow> ReadRows(BackupHead head, CancellationToken cancellationToken)
+    public IEnumerable<ArraySegment<BackupRow>> ReadPages(BackupHead head, CancellationToken cancellationToken)
     {
-        BackupRow last = default;
         while (ReadBlock() is { IsEmpty: false } block)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            while (!block.IsEmpty)
-            {
-                BackupRow row = TakeRow(ref block);
-                if (row.CompareKeys(last) <= 0) throw Damaged("its rows are out of order");
-                if (row.Version > head.HighestVersion || (row.IsDeletion && head.Since is null))
-                    throw Damaged("a row has an impossible version");
-                yield return last = row;
-            }
+            yield return ReadRows(block, head);
         }
         if (_position != file.Length) throw Damaged("bytes follow its end");
     }
 
     public void Dispose() => _decompressor.Dispose();
+
+    private ArraySegment<BackupRow> ReadRows(ReadOnlyMemory<byte> block, BackupHead head)
+    {
+        int count = 0;
+        for (; !block.IsEmpty; count++)
+        {
+            BackupRow row = TakeRow(ref block);
+            if (row.CompareKeys(count == 0 ? _lastRow : _page[count - 1]) <= 0)
+                throw Damaged("its rows are out of order");
+            if (row.Version > head.HighestVersion || (row.IsDeletion && head.Since is null))
+                throw Damaged("a row has an impossible version");
+            if (count == _page.Length) Array.Resize(ref _page, 2 * count);
+            _page[count] = row;
+        }
+        _lastRow = _page[count - 1];
+        // Rows of earlier blocks would keep those in memory.
+        _page.AsSpan(count).Clear();
+        return new ArraySegment<BackupRow>(_page, 0, count);
+    }
 
     private BackupRow TakeRow(ref ReadOnlyMemory<byte> block)
     {
