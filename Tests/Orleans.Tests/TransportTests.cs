@@ -1,5 +1,6 @@
 using System.Text;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
