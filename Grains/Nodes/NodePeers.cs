@@ -38,9 +38,11 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
         }
         // The node's watch loop retries the activation.
 #pragma warning disable CA1031
-        catch (Exception failure) when (!stopping.IsCancellationRequested)
+        catch (Exception failure)
 #pragma warning restore CA1031
         {
+            // Orleans rejects the call if the node has just left this silo. That is part of an ordinary stop.
+            stopping.ThrowIfCancellationRequested();
             PeersLog.ActivationFailed(logger, failure, node.Name, group, failure.Message);
         }
     }
