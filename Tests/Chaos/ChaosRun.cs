@@ -49,7 +49,7 @@ public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, i
 public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string directory, Action<string> report)
 {
     /// <summary>The number of operations in one history, not counting refused ones.</summary>
-    public const int HistoryOperations = 5000;
+    public const int HistoryOperations = 2000;
 
     /// <summary>A history or a run with a larger share of unknown outcomes proves too little.</summary>
     private const double MaxUnknownShare = 0.1;

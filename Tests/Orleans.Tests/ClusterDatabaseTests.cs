@@ -6,6 +6,7 @@ using Orleans.Messaging;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
+using Orleans.Raft.Testing;
 using Orleans.Runtime;
 using Orleans.Runtime.Membership;
 using Orleans.Runtime.MembershipService;
@@ -153,23 +154,24 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
     [PostgresFact]
     public async Task No_change_is_lost_when_several_silos_change_the_table_at_once()
     {
-        const int Writers = 4, Each = 25;
+        const int Writers = 4;
+        int each = Effort.Of(5, thorough: 25);
         string connection = await PreparedAsync();
         await OpenTableAsync(connection);
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(async () =>
         {
             IMembershipTable table = await OpenTableAsync(connection);
-            for (int i = 0; i < Each; i++)
+            for (int i = 0; i < each; i++)
             {
-                while (!await table.InsertRowAsync(Entry(writer * Each + i + 1), (await table.ReadAllAsync()).Version.Next()))
+                while (!await table.InsertRowAsync(Entry(writer * each + i + 1), (await table.ReadAllAsync()).Version.Next()))
                 {
                     // Another writer was faster. Orleans reads the table again, too.
                 }
             }
         })));
         MembershipTableData read = await (await OpenTableAsync(connection)).ReadAllAsync();
-        Assert.Equal(Writers * Each, read.Members.Count);
-        Assert.Equal(Writers * Each, read.Version.Version);
+        Assert.Equal(Writers * each, read.Members.Count);
+        Assert.Equal(Writers * each, read.Version.Version);
     }
 
     [PostgresFact]

@@ -1,4 +1,5 @@
 using Orleans.Raft.Ledger;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -16,14 +17,14 @@ public sealed class LedgerTests(ITestOutputHelper output) : IDisposable
     public async Task No_acknowledged_write_is_lost_when_all_silos_are_killed_several_times()
     {
         const ulong Seed = 5;
-        const int Kills = 3, Acknowledgements = 1200;
+        int kills = Effort.Of(2, thorough: 3), acknowledgements = 400 * kills;
         await using var host = new SiloHost(_directory, KillMode.All);
-        var run = new LedgerRun(host, new LedgerBook(Seed), Kills, Acknowledgements, output.WriteLine);
+        var run = new LedgerRun(host, new LedgerBook(Seed), kills, acknowledgements, output.WriteLine);
         LedgerResult result = await run.RunAsync();
         output.WriteLine($"seed {Seed}: {result.Acknowledged} acknowledged of {result.Written} written "
             + $"over {result.Kills} kills");
         Assert.Empty(result.Lost);
-        Assert.Equal(Kills, result.Recoveries.Count);
-        Assert.True(result.Acknowledged >= Acknowledgements, $"only {result.Acknowledged} writes were acknowledged");
+        Assert.Equal(kills, result.Recoveries.Count);
+        Assert.True(result.Acknowledged >= acknowledgements, $"only {result.Acknowledged} writes were acknowledged");
     }
 }

@@ -2,8 +2,8 @@ using Orleans.Raft.Chaos.Silos.Tests;
 using Orleans.Raft.Hosts.Tests;
 using Xunit.Abstractions;
 
-// These tests mostly wait for timeouts and for other processes, so two cores carry three of them.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+// These tests mostly wait for timeouts and for other processes, so two cores carry four of them.
+[assembly: CollectionBehavior(MaxParallelThreads = 4)]
 [assembly: TestCollectionOrderer("Orleans.Raft.Orleans.Tests.LongTestsFirst", "Orleans.Raft.Orleans.Tests")]
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -16,7 +16,8 @@ public sealed class LongTestsFirst : ITestCollectionOrderer
         nameof(HostsRunTests), nameof(SiloDeathTests), nameof(SlotTests), nameof(SiloProcessTests),
         nameof(SilosRunTests), DockerTests.Publishing, nameof(SiloStopTests), nameof(PostgresClusterTests),
         nameof(RollingRestartTests), nameof(LedgerTests), nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
-        nameof(SharedCluster),
+        nameof(OrderedStartTests), nameof(NetworkTests), nameof(SerializabilityTests), nameof(SeedGroupTests),
+        nameof(LostSeedsTests), nameof(SecuritySettingsTests), nameof(SharedCluster),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>

@@ -66,9 +66,11 @@ public sealed class RaftTestCluster : IAsyncLifetime
             silo.AddOrleansRaft(raft =>
             {
                 raft.Nodes = SiloNames;
+                raft.LogSegmentBytes = 4 << 20;
                 raft.OpenStorage = (name, context) => NodeStorage.OpenOwnedAsync(OpenDisk(name), context);
                 Configure?.Invoke(raft);
             });
+            silo.Services.AddHostedService<DirectoryStopper>();
             ConfigureSilo?.Invoke(silo);
         });
         builder.ConfigureClient(client =>

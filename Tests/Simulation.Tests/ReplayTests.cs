@@ -12,10 +12,11 @@ public class ReplayTests
     [Fact]
     public void A_seed_gives_the_same_trace_in_two_processes()
     {
-        string there = RunInProcess("--seed", "7", "--seeds", "2", "--seconds", "15");
+        int seconds = Effort.Of(5, thorough: 15);
+        string there = RunInProcess("--seed", "7", "--seeds", "2", "--seconds", $"{seconds}");
         foreach (ulong seed in new ulong[] { 7, 8 })
         {
-            var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(15) };
+            var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(seconds) };
             string here = Simulator.Simulation.Run(options).ToString();
             Assert.Matches($"^seed {seed} .* trace [0-9a-f]{{16}} ", here);
             Assert.Contains(here, there.Split('\n'));

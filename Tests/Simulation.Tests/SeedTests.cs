@@ -1,4 +1,5 @@
 using Orleans.Raft.Simulator;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 using Xunit.Sdk;
 
@@ -7,11 +8,10 @@ namespace Orleans.Raft.Simulation.Tests;
 /// <summary>Runs the real store in virtual time under all faults, with fixed seeds.</summary>
 public class FixedSeedTests(ITestOutputHelper output)
 {
-    private const int FewestSeeds = 16;
     private const int MostSeeds = 100;
     private const int FewestWritesPerSecond = 50;
 
-    /// <summary>The fresh seeds run for the full minute.</summary>
+    private static readonly int FewestSeeds = Effort.Of(8, thorough: 16);
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
 
     /// <summary>Runs seeds, on disks and on databases, until every fault, situation and call has occurred.</summary>
@@ -61,7 +61,8 @@ public class FreshSeedTests(ITestOutputHelper output)
     {
         ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
         output.WriteLine($"fresh seed {seed} (run {number})");
-        SeedRun.RequireOk(new SimulationOptions { Seed = seed }, output);
+        var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
+        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Duration = duration }, output);
     }
 }
 

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Chaos;
 /// </summary>
 public sealed class Pace(double perSecond)
 {
-    private const int Burst = 256;
+    private const int Burst = 128;
 
     /// <summary>Clients that cannot keep up rest, too. Otherwise they would keep the thread pool busy without end.</summary>
     private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(5);

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Chaos.Tests;
 
 public sealed class EmbeddedRunTests(ITestOutputHelper output)
 {
-    private const int Seconds = 20;
+    private static readonly int Seconds = Effort.Of(1, thorough: 20);
 
     /// <summary>The run goes on until a whole history was checked and every fault that is possible here has
     /// happened.</summary>
@@ -18,8 +19,8 @@ public sealed class EmbeddedRunTests(ITestOutputHelper output)
         int seconds = Environment.GetEnvironmentVariable("CHAOS_SECONDS") is { Length: > 0 } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
             : Seconds;
-        var command = new ChaosCommand("embedded", TimeSpan.FromSeconds(seconds), seed, Clients: 8, Rate: 400,
-            Faults: null, Data: null);
+        var command = new ChaosCommand("embedded", TimeSpan.FromSeconds(seconds), seed, Clients: 8,
+            Rate: Effort.Of(150, thorough: 400), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));

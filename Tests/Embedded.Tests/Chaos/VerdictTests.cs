@@ -67,11 +67,11 @@ public sealed class VerdictTests : IDisposable
     }
 
     [Theory]
-    [InlineData(5000, 500, 0, false)]
-    [InlineData(5000, 501, 0, true)]
-    [InlineData(4999, 4999, 0, false)]
-    [InlineData(4999, 4999, 1000, false)]
-    [InlineData(5000, 501, 1000, true)]
+    [InlineData(2000, 200, 0, false)]
+    [InlineData(2000, 201, 0, true)]
+    [InlineData(1999, 1999, 0, false)]
+    [InlineData(1999, 1999, 1000, false)]
+    [InlineData(2000, 201, 1000, true)]
     public void A_whole_history_may_have_ten_percent_of_unknown_outcomes(
         int operations, int unknown, int refused, bool isWeak)
     {

@@ -185,7 +185,7 @@ public class ExactlyOnceTests
         cluster.Run(() => client.PutAsync(Bytes.Of("k"), new byte[1 << 20]));
         TimeSpan start = cluster.Time.Now;
         // Four answers with this value fill the session's room for answers.
-        Running<CompareAndSetResult>[] mismatches = [.. Enumerable.Range(0, 100).Select(_ =>
+        Running<CompareAndSetResult>[] mismatches = [.. Enumerable.Range(0, Effort.Of(40, thorough: 100)).Select(_ =>
             cluster.Begin(() => client.CompareAndSetAsync(Bytes.Of("k"), null, Bytes.Of("v"))))];
         cluster.RunUntil(() => mismatches.All(m => m.HasEnded), Seconds(10), "all ended");
         Assert.All(mismatches, m => Assert.Equal(1 << 20, m.Result.Current!.Value.Length));

@@ -1,3 +1,4 @@
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;
@@ -96,7 +97,7 @@ public sealed class OrderedMapPropertyTests
     {
         var random = new Random(seed);
         byte[][] pool = [.. Enumerable.Range(0, keys).Select(_ => Bytes.RandomKey(random))];
-        for (int round = 0; round < 12; round++)
+        for (int round = 0; round < Effort.Of(3, thorough: 12); round++)
         {
             string where = $"Seed {seed}, round {round}";
             var map = new OrderedMap();
@@ -145,7 +146,7 @@ public sealed class OrderedMapPropertyTests
         var map = new OrderedMap();
         var model = new SortedDictionary<byte[], byte[]>(NaiveByteOrder.Instance);
         for (int i = 0; i < keys; i++) Change(map, model, pool, random);
-        for (int round = 0; round < 12; round++)
+        for (int round = 0; round < Effort.Of(3, thorough: 12); round++)
         {
             string where = $"Seed {seed}, round {round}";
             // Also cut near the ends, so that one tree is much taller than the other.

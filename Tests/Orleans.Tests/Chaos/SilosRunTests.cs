@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Chaos.Silos.Tests;
@@ -12,8 +13,8 @@ public sealed class SilosRunTests(ITestOutputHelper output)
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
-        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(15), seed, Clients: 8, Rate: 300, Faults: null,
-            Data: null);
+        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(Effort.Of(1, thorough: 20)), seed, Clients: 8,
+            Rate: Effort.Of(120, thorough: 300), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));

@@ -43,6 +43,7 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
         silo.Services.AddSingleton<IFatalErrorHandler>(this).AddSingleton<DraftSaving>();
         if (parts is null) silo.UseOrleansRaft();
         else parts(silo);
+        silo.Services.AddHostedService<DirectoryStopper>();
     }));
 
     /// <summary>Starts a silo that has the name of its folder.</summary>

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Orleans.Raft.Chaos;
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Hosts.Tests;
@@ -31,7 +32,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
         // A history should be complete by the end of the last cut. More load only slows the silos down.
-        int rate = cuts.Length == 1 ? 800 : 300;
+        int rate = cuts.Length == 1 ? Effort.Of(250, thorough: 800) : Effort.Of(70, thorough: 300);
         var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, rate, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);

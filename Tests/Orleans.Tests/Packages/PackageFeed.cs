@@ -101,7 +101,9 @@ public sealed class PackageFeed : IAsyncLifetime
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // The machine's cache is read for other packages, and not written.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
-        await RunAsync("dotnet", "build", solution, "-m:1", "--disable-build-servers", "-p:NuGetAudit=false",
+        // ./test keeps its compiler running, and ends it later. No other run may leave one behind.
+        bool hasCompiler = Environment.GetEnvironmentVariable("SharedCompilationId") is not null;
+        await RunAsync("dotnet", "build", solution, "-m:1", $"-p:UseSharedCompilation={hasCompiler}", "-p:NuGetAudit=false",
             "-p:TreatWarningsAsErrors=true", "-p:RunAnalyzers=false", $"-p:RestoreAdditionalProjectSources={Packages}",
             $"-p:RestorePackagesPath={Folder}/cache", $"-p:RestoreAdditionalProjectFallbackFolders={cache}");
     }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Testing;
+
 namespace Orleans.Raft.Core.Tests;
 
 public sealed class RaftLogTests
@@ -5,7 +7,7 @@ public sealed class RaftLogTests
     [Fact]
     public void Log_behaves_as_a_plain_list_and_slices_handed_out_never_change()
     {
-        for (ulong seed = 0; seed < 60; seed++) CompareWithList(seed);
+        for (ulong seed = 0; seed < (ulong)Effort.Of(10, thorough: 60); seed++) CompareWithList(seed);
     }
 
     private static void CompareWithList(ulong seed)

@@ -1,8 +1,12 @@
+using Orleans.Raft.Testing;
+
 namespace Orleans.Raft.Linearizability.Tests;
 
 /// <summary>Compares the checker and its reductions with a search of all orders.</summary>
 public class BruteForceTests
 {
+    private static readonly int Scale = Effort.Of(1, thorough: 5);
+
     private static readonly int[][] Mixes =
     [
         HistoryShape.AllKinds, HistoryShape.WithScans, [4, 4, 0, 2, 0, 0], [4, 0, 5, 1, 0, 0], [3, 2, 0, 2, 6, 0],
@@ -17,7 +21,7 @@ public class BruteForceTests
     public void Small_histories_are_judged_as_by_trying_all_orders(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
-        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 6_000; seed++)
+        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 1_200 * Scale; seed++)
         {
             var shape = Shape(seed, 3 + seed % 6, uniqueValues);
             var made = RandomHistory.Make(shape, seed);
@@ -25,8 +29,8 @@ public class BruteForceTests
             Count(Judge(RandomHistory.Mutate(made, seed), seed, remember: false));
             Count(Judge(RandomHistory.Mutate(RandomHistory.Mutate(made, seed + 1), seed), seed, remember: false));
         }
-        Assert.True(good > 1_000, $"only {good} of the mutated histories are good");
-        Assert.True(bad > 1_000, $"only {bad} of the mutated histories are bad");
+        Assert.True(good > 200 * Scale, $"only {good} of the mutated histories are good");
+        Assert.True(bad > 200 * Scale, $"only {bad} of the mutated histories are bad");
 
         void Count(bool linearizable) => _ = linearizable ? good++ : bad++;
     }
@@ -37,15 +41,15 @@ public class BruteForceTests
     public void Longer_histories_are_judged_as_by_a_search_without_reductions(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
-        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 1_500; seed++)
+        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 300 * Scale; seed++)
         {
             var shape = Shape(seed, 10 + seed % 7, uniqueValues);
             var made = RandomHistory.Make(shape, seed);
             Oracles.Verify(made, LinearizabilityChecker.Check(made));
             _ = Judge(RandomHistory.Mutate(made, seed), seed, remember: true) ? good++ : bad++;
         }
-        Assert.True(good > 200, $"only {good} of the mutated histories are good");
-        Assert.True(bad > 200, $"only {bad} of the mutated histories are bad");
+        Assert.True(good > 40 * Scale, $"only {good} of the mutated histories are good");
+        Assert.True(bad > 40 * Scale, $"only {bad} of the mutated histories are bad");
     }
 
     [Theory]
@@ -56,7 +60,7 @@ public class BruteForceTests
     {
         foreach (int operations in new[] { 20, 40, 80, 200 })
         {
-            for (int seed = 0; seed < 40_000 / operations; seed++)
+            for (int seed = 0; seed < 8_000 * Scale / operations; seed++)
             {
                 int[] mix = Mixes[seed % Mixes.Length];
                 var made = RandomHistory.Make(new(operations, 8, keys, unknownPercent, true, mix), seed);

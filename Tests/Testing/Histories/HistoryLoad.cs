@@ -1,5 +1,6 @@
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Testing;
 using Operation = Orleans.Raft.Linearizability.Operation;
 using OperationKind = Orleans.Raft.Linearizability.OperationKind;
 
@@ -15,7 +16,7 @@ public sealed class HistoryLoad
     /// </summary>
     private const int AnswersAfterWait = 150;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(Effort.Of(400, thorough: 100));
 
     private readonly IKeyValueStore _store;
     private readonly HistoryLoadOptions _options;
