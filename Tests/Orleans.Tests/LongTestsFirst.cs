@@ -2,8 +2,8 @@ using Orleans.Raft.Chaos.Silos.Tests;
 using Orleans.Raft.Hosts.Tests;
 using Xunit.Abstractions;
 
-// These tests mostly wait for timeouts and for other processes, so two cores carry four of them.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+// These tests mostly wait for timeouts and for other processes, so two cores carry three of them.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer("Orleans.Raft.Orleans.Tests.LongTestsFirst", "Orleans.Raft.Orleans.Tests")]
 
 namespace Orleans.Raft.Orleans.Tests;

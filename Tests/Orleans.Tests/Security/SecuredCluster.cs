@@ -43,7 +43,7 @@ public sealed class SecuredCluster : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        foreach (IHost client in _clients) await _silos.StopAsync(client, isOrderly: false);
+        foreach (IHost client in _clients) await _silos.StopAsync(client);
         await _silos.DisposeAsync();
         Authority.Dispose();
         Assert.Empty(Log.With("secret-of"));
