@@ -9,7 +9,6 @@ namespace Orleans.Raft.KeyValue;
 public sealed class ClusterRestore(KvClient client, IBackup backup)
 {
     private readonly RestoreSplits _splits = new(client);
-    private bool _wasEmpty;
 
     /// <summary>The key of a row that exists only while a restore is unfinished. It holds the backup's name.</summary>
     public static ReadOnlyMemory<byte> MarkerKey { get; } = "~orleans/restore"u8.ToArray();
@@ -33,11 +32,13 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             ? FloorOf(marker)
             : await BeginAsync(cancellationToken);
         HasBegun = true;
-        // No image can be taken while groups split, so it comes first.
-        await using ClusterImage? present = _wasEmpty ? null : await ClusterImage.TakeAsync(client, cancellationToken);
+        // No image can be taken while groups split, so it comes first. An empty cluster needs no comparison.
+        await using ClusterImage? present = (await InspectAsync(cancellationToken)).HasData
+            ? await ClusterImage.TakeAsync(client, cancellationToken)
+            : null;
         IAsyncEnumerable<ArraySegment<BackupRow>> pages = ReadDataAsync(cancellationToken).Select(page =>
         {
-            progress?.Invoke(done += page.Count, total);
+            if (page.Count > 0) progress?.Invoke(done += page.Count, total);
             return page;
         });
         if (present is not null)
@@ -60,6 +61,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
                 || key.StartsWith("~orleans/leaders/"u8) || key.SequenceEqual(MarkerKey.Span));
     }
 
+    /// <summary>Pages are sorted, so the last key shows whether a page can hold rows that are no data.</summary>
     private IAsyncEnumerable<ArraySegment<BackupRow>> ReadDataAsync(CancellationToken token) =>
         backup.ReadPagesAsync(token).Select(page =>
             page[^1].Key.Span[0] < '~' ? page : new ArraySegment<BackupRow>([.. page.Where(IsData)]));
@@ -113,18 +115,19 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <returns>The cluster's highest version.</returns>
     private async Task<long> RequireNoOtherDataAsync(CancellationToken token)
     {
-        long highest;
-        await using (ClusterImage image = await ClusterImage.TakeAsync(client, token))
-        {
-            highest = image.HighestVersion;
-            _wasEmpty = !await image.ReadAsync(token).AnyAsync(IsData, token);
-            if (_wasEmpty) return highest;
-        }
+        (bool hasData, long highest) = await InspectAsync(token);
+        if (!hasData) return highest;
         for (IBackup? earlier = backup.Earlier; earlier is not null; earlier = earlier.Earlier)
             if (await ClusterHoldsAsync(earlier, token)) return highest;
         throw new AdministrationRefusedException(await ClusterHoldsAsync(backup, token)
             ? "The cluster has all rows of this backup already; nothing was written."
             : "The cluster has data already; nothing was written. Restore into a new, empty cluster.");
+    }
+
+    private async Task<(bool HasData, long HighestVersion)> InspectAsync(CancellationToken token)
+    {
+        await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
+        return (await image.ReadAsync(token).AnyAsync(IsData, token), image.HighestVersion);
     }
 
     /// <summary>Ignores the backup's rows with a time to live, which may have expired since their restore.</summary>

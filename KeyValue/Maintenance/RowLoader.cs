@@ -8,10 +8,10 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
 {
     /// <summary>With more under way, attempts on a slow cluster would time out and be sent twice.</summary>
-    private const int LoadBytes = 900 << 10;
+    private const int LoadBytes = 800 << 10;
 
     /// <summary>A client sends one batch at a time to a group, so each load under way needs its own client.</summary>
-    private const int Lanes = 3;
+    private const int Lanes = 2;
 
     private readonly List<Lane> _lanes = [];
     private int _loads;

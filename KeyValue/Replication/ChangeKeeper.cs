@@ -34,7 +34,6 @@ internal sealed class ChangeKeeper
     // Null while nobody watches.
     private ChangeRing? _ring;
     private int _sinceMark;
-    private long _loadedBytes;
     private bool _isMarked;
     private TimeSpan? _markedAt;
 
@@ -68,9 +67,8 @@ internal sealed class ChangeKeeper
 
     public void NoteApplied(in LogEntry entry, in EntryEffects effects)
     {
-        // A restore would fill the small ring of an unwatched group many times over.
-        if (!_isMarked && _replica.State.LoadedBytes > _loadedBytes) _ring = null;
-        _loadedBytes = _replica.State.LoadedBytes;
+        // Keeping a restore's rows is costly, and they would overflow the ring long before a first watcher comes.
+        if (_entry.AreRestored && _ring is { WasWatched: false }) _ring = null;
         if (_ring is not null && _entry.All.Count > 0)
         {
             _ring.Add(_entry.All, _isMarked ? MostBytes : MostUnaskedBytes);
@@ -86,6 +84,7 @@ internal sealed class ChangeKeeper
         }
         if (entry.Payload.Length != Mark.Length || !entry.Payload.Span.SequenceEqual(Mark)) return;
         _ring ??= new ChangeRing(_replica.State.LastVersion);
+        _ring.WasWatched = true;
         (_sinceMark, _isMarked, _markedAt) = (0, true, null);
     }
 

@@ -27,8 +27,12 @@ internal sealed class ChangeRing
     {
         _floors = [.. other._floors];
         _bytes = other._bytes;
+        WasWatched = other.WasWatched;
         _changes.AddRange(other._changes.Skip(other._first));
     }
+
+    /// <summary>Whether this group, or one that it was split from, is known to have had a watcher.</summary>
+    public bool WasWatched { get; set; }
 
     public ChangeRing Copy() => new(this);
 

@@ -31,10 +31,14 @@ internal sealed class RowChanges
     /// <summary>The changes of the last entry.</summary>
     public IReadOnlyList<RowChange> All => _changes;
 
+    /// <summary>Whether a restore made these changes.</summary>
+    public bool AreRestored { get; set; }
+
     /// <param name="payload">Holds most keys and values, which are not copied out of it.</param>
     public void Begin(ReadOnlyMemory<byte> payload)
     {
         _changes.Clear();
+        AreRestored = false;
         _payload = payload;
     }
 

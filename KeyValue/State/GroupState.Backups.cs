@@ -51,6 +51,7 @@ public sealed partial class GroupState
                 return AnswerStatus.WrongRange;
         }
         LoadedBytes += load.Writes.Length;
+        _changes?.AreRestored = true;
         ulong floor = (ulong)load.Number;
         Raise(Level, floor);
         ulong taken = TakeVersion();

@@ -1,5 +1,6 @@
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Ranges;
+using Orleans.Raft.KeyValue.Tests.Watches;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -14,7 +15,7 @@ public sealed class RestoreTests
         .. from letter in "Amz"
            from number in Enumerable.Range(10, 40)
            from family in Enum.GetValues<ColumnFamily>()
-           select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[4000 + number], number, 0),
+           select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[8000 + number], number, 0),
     ];
 
     // Small pages end between the families of one key.
@@ -81,6 +82,20 @@ public sealed class RestoreTests
         for (int i = 1; i <= 100; i++) splits.Add(Row($"{i:d3}") with { Value = value });
         cluster.Run(() => splits.RunAsync(default));
         Assert.Equal(["", "032", "064", "096"], client.Ranges!.Groups.Select(group => Bytes.Text(group.Start)));
+    }
+
+    [Fact]
+    public void A_watcher_that_is_away_during_a_split_and_a_restore_gets_the_restored_rows()
+    {
+        var connection = new WrappedConnection(_cluster);
+        var observer = new Observer(_cluster, _cluster.CreateWrappedClient(_ => connection), KeyRange.Prefix("B"));
+        connection.Handle = (_, _) => Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+        Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, "A", new(4)).Status);
+        Restore("first", Row("B1"), Row("B2"));
+        connection.Handle = (_, send) => send();
+        _cluster.RunFor(Seconds(2));
+        observer.Stop(_cluster);
+        Assert.Equal(["B1=old", "B2=old"], observer.Told);
     }
 
     [Fact]
