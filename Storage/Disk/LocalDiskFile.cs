@@ -51,8 +51,9 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
 
     public ValueTask<bool> TryAllocateAsync(long length) => new(thread.RunAsync("allocate", path, () =>
     {
-        _lengthChanged = true;
-        return UnixSystemCalls.TryAllocate(handle, length);
+        if (!UnixSystemCalls.TryAllocate(handle, length)) return false;
+        (_length, _lengthChanged) = (length, true);
+        return true;
     }));
 
     public ValueTask DisposeAsync() => handle.IsClosed

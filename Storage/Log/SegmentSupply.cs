@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Makes the next segment before it is needed, from a released one or from a new file full of zeros, and removes
-/// released ones. The journal's turn calls it; its work on files goes on beside the turn.
+/// Makes the next segment before it is needed, and removes released ones. The next one is a released segment, or a new
+/// file that is filled with zeros or only allocated. The journal's turn calls this; work on files goes on beside it.
 /// </summary>
 internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes, ActivityGate gate)
 {

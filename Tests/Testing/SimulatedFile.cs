@@ -28,6 +28,8 @@ internal sealed class SimulatedFile(SimulatedDisk disk, string path, SimulatedCo
         return await FlushNowAsync();
     });
 
+    public ValueTask<bool> TryAllocateAsync(long length) => InOrder(() => WriteNowAsync(length, default));
+
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private async ValueTask<bool> WriteNowAsync(long offset, ReadOnlyMemory<byte> bytes)

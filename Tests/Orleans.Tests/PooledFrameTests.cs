@@ -1,0 +1,36 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Grains;
+using Orleans.Serialization;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+public sealed class PooledFrameTests : IDisposable
+{
+    private readonly ServiceProvider _services = new ServiceCollection()
+        .AddSerializer(builder => builder.AddAssembly(typeof(PooledFrame).Assembly)).BuildServiceProvider();
+
+    private Serializer Serializer => _services.GetRequiredService<Serializer>();
+
+    public void Dispose() => _services.Dispose();
+
+    /// <summary>The repeated name is written as a reference, whose number counts the frame.</summary>
+    [Fact]
+    public void A_frame_has_the_bytes_of_the_array_that_older_silos_send()
+    {
+        byte[] bytes = new byte[100_000];
+        new Random(1).NextBytes(bytes);
+        byte[] wire = Serializer.SerializeToArray((bytes, "node", "node"));
+        Assert.Equal(wire, Serializer.SerializeToArray((PooledFrame.CopyOf(bytes), "node", "node")));
+        (PooledFrame frame, _, string name) = Serializer.Deserialize<(PooledFrame, string, string)>(wire);
+        Assert.Equal(bytes, frame.Bytes.ToArray());
+        Assert.Equal("node", name);
+    }
+
+    [Fact]
+    public void A_frame_that_is_sent_again_does_not_read_its_returned_array()
+    {
+        var frame = PooledFrame.CopyOf([1, 2, 3]);
+        Assert.Equal([1, 2, 3], Serializer.Deserialize<byte[]>(Serializer.SerializeToArray(frame)));
+        Assert.Empty(Serializer.Deserialize<byte[]>(Serializer.SerializeToArray(frame))!);
+    }
+}
