@@ -91,11 +91,12 @@ public sealed partial class KvClient
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The transaction has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
         GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
+        int writeCount = writes.Count;
         if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
         if (owner is not null)
         {
             OperationAnswer answer = await SendWrite(owner.Value, encoded, deadline, canMove: true, token);
-            if (answer.Status != AnswerStatus.WrongRange) return ResultOf(answer, conditions, writes.Count);
+            if (answer.Status != AnswerStatus.WrongRange) return ResultOf(answer, encoded, writeCount);
         }
         return await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, token);
     }
@@ -125,11 +126,12 @@ public sealed partial class KvClient
             ? SendWrite(owner.Group, operation, deadline, canMove: true, token)
             : Task.FromResult(new OperationAnswer(AnswerStatus.WrongRange));
 
-    private static TransactionResult ResultOf(
-        in OperationAnswer answer, IReadOnlyList<TransactionCondition> conditions, int writes)
+    private TransactionResult ResultOf(in OperationAnswer answer, byte[] transaction, int writes)
     {
         if (answer.Status == AnswerStatus.Conflict)
         {
+            // The caller's own keys may have changed by now.
+            List<TransactionCondition> conditions = TransactionContent.Of(transaction, Limits).Conditions;
             int place = answer.Version.Condition;
             Invariant.Require(place < conditions.Count, $"condition {place} of {conditions.Count} did not hold");
             return new TransactionResult(
