@@ -23,6 +23,8 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     /// <summary>How long to wait before a node that refused to open the replica is asked again.</summary>
     private static readonly TimeSpan RefusalPause = TimeSpan.FromMilliseconds(200);
 
+    private static readonly TimeSpan FailedCheckPeriod = TimeSpan.FromMilliseconds(250);
+
     private PeerKey _key;
     private SiloNode? _node;
     private Replica? _replica;
@@ -87,8 +89,9 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
             _replica = replica;
             if (_isDeactivated) replica.Stop("its grain was deactivated while it was being opened");
             await replica.Stopped;
-            // A replica that failed for good stays until its node ends, so that the status can show the failure.
-            if (node.IsFailed(replica)) await node.Ended;
+            // A replica that failed for good stays, so that the status can show the failure. Once its group has removed
+            // it, it must go, because a new replica of the group on this node has the same grain key.
+            while (node.IsFailed(replica) && !node.Ended.IsCompleted) await Task.Delay(FailedCheckPeriod);
         }
         // The node has logged the failure. Callers and the status show it until the next activation tries again.
 #pragma warning disable CA1031
