@@ -7,14 +7,20 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="floor">All other writes get higher versions, and their rows are not overwritten.</param>
 internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
 {
-    /// <summary>With more under way, attempts on a slow cluster would time out and be sent twice.</summary>
-    private const int LoadBytes = 800 << 10;
+    private const int LoadBytes = 1000 << 10;
 
     /// <summary>A client sends one batch at a time to a group, so each load under way needs its own client.</summary>
-    private const int Lanes = 2;
+    private const int Lanes = 4;
+
+    /// <summary>A load that is answered within this time allows one more to be under way, and a slower one allows one
+    /// fewer. Otherwise attempts over a slow link would time out, after half a second, and be sent twice.</summary>
+    private static readonly TimeSpan QuickAnswer = TimeSpan.FromMilliseconds(200);
 
     private readonly List<Lane> _lanes = [];
     private int _loads;
+
+    // Answers change this from any thread. A lost change does no harm.
+    private volatile int _mostUnderWay = 1;
 
     /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
     public bool MetNewerRows { get; private set; }
@@ -71,15 +77,17 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
                 new RestoreConnection(client.Connection), client.Time, client.Scheduler, options, client.NextRandom());
             _lanes.Add(new Lane(sender));
         }
+        // The oldest load is always awaited, because its lane comes next.
+        for (int load = Math.Max(0, _loads - Lanes); load <= _loads - _mostUnderWay; load++)
+            await _lanes[load % Lanes].Work;
         Lane lane = _lanes[_loads++ % Lanes];
-        await lane.Work;
         lane.Client.Learn(new StoreRoutes(client.Ranges!, client.Limits));
         return lane;
     }
 
     private async Task SendAsync(Lane lane)
     {
-        TimeSpan deadline = lane.Client.NextDeadline();
+        TimeSpan began = client.Now, deadline = lane.Client.NextDeadline();
         while (lane.Rows.Count > 0)
         {
             GroupDescriptor owner = lane.Client.Ranges!.Find(lane.Rows[0].Key.Span);
@@ -89,6 +97,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
             lane.Rows.RemoveRange(0, count);
             deadline = lane.Client.NextDeadline();
         }
+        _mostUnderWay = Math.Clamp(_mostUnderWay + (client.Now - began < QuickAnswer ? 1 : -1), 1, Lanes);
     }
 
     /// <summary>Returns false if the keys have moved or are locked.</summary>

@@ -71,6 +71,27 @@ public sealed class RestoreTests
         Assert.Equal(Rows.Skip(1).Select(Describe), _cluster.Read(_cluster.TakeImage()).Skip(1).Select(Describe));
     }
 
+    [Theory]
+    [InlineData(20, 4)]
+    [InlineData(300, 1)]
+    public void Several_loads_are_under_way_only_while_answers_are_quick(int milliseconds, int expected)
+    {
+        var connection = new WrappedConnection(_cluster);
+        int underWay = 0, most = 0;
+        connection.Handle = async (_, send) =>
+        {
+            if (connection.Requests[^1].Batch.Length < 1000) return await send();
+            most = Math.Max(most, ++underWay);
+            await Task.Delay(TimeSpan.FromMilliseconds(milliseconds), _cluster.Time);
+            underWay--;
+            return await send();
+        };
+        BackupRow[] rows = [.. Enumerable.Range(0, 9).Select(i => Row($"{i}") with { Value = new byte[520_000] })];
+        KvClient client = _cluster.CreateWrappedClient(_ => connection);
+        _cluster.Run(() => new ClusterRestore(client, new ListedBackup("first", rows)).RunAsync());
+        Assert.Equal(expected, most);
+    }
+
     [Fact]
     public void A_group_that_would_grow_large_is_split_in_advance()
     {
