@@ -51,6 +51,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>A varint that fits a positive 63-bit number.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryPositive(out long value)
     {
         bool read = TryVarint(out ulong number) && number <= long.MaxValue;
@@ -76,6 +77,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return TryVarint(out ulong length) && TryBytes(length, out bytes);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // See EncodedRow.TryRead.
     private bool TryLongVarint(out ulong value)
     {
         ReadOnlySpan<byte> rest = Rest;

@@ -131,6 +131,7 @@ internal abstract class MapNode(long stamp)
         MapWarmer.Fetch(ref _nextPrefixes, sizeof(ulong));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Inline arrays cost a call each until this is optimised.
     protected void InsertKey(int at, byte[] key)
     {
         int common = _shared == 0 ? 0 : key.AsSpan().CommonPrefixLength(Keys[0].AsSpan(0, _shared));
@@ -229,6 +230,7 @@ internal abstract class MapNode(long stamp)
     private bool IsCachedAlike(int at, ReadOnlySpan<byte> key, ulong prefix) =>
         at < Count && _prefixes[at] == prefix && (_nextPrefixes is null || _nextPrefixes[at] == NextPrefixOf(key));
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void SetPrefix(int at)
     {
         byte[] key = Keys[at];
@@ -255,6 +257,7 @@ internal abstract class MapNode(long stamp)
     /// Counts the prefixes below the given one. A linear pass beats a binary search, in which each memory load waits
     /// for the previous one.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Vectors are not precompiled, and very slow unoptimised.
     private int FirstPrefixNotBelow(ulong prefix)
     {
         ReadOnlySpan<ulong> prefixes = ((ReadOnlySpan<ulong>)_prefixes)[..Count];
@@ -272,8 +275,11 @@ internal abstract class MapNode(long stamp)
         return below;
     }
 
-    protected static void OpenGap<T>(Span<T> items, int at, int count) =>
-        items[at..count].CopyTo(items[(at + 1)..]);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    protected static void OpenGap<T>(Span<T> items, int at, int count)
+    {
+        if (at < count) items[at..count].CopyTo(items[(at + 1)..]);
+    }
 
     /// <summary>Removes an item and clears the place that becomes free.</summary>
     protected static void CloseGap<T>(Span<T> items, int at, int count)
@@ -386,6 +392,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     /// <summary>Prefetches a row's version.</summary>
     public void FetchMark(int at) => MapWarmer.Fetch(ref _versions[at], sizeof(ulong));
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
     public void Insert(int at, byte[] key, byte[] value, RowMark mark)
     {
         Bytes += key.Length + value.Length;

@@ -41,15 +41,16 @@ public sealed partial class GroupState
     private AnswerStatus Load(in ParsedOperation load)
     {
         var rows = new ByteReader(load.Writes);
-        // Usually all rows lie beyond the stored ones, and need not be looked up.
-        byte[] lastKey = FindLastKey();
-        bool areNew = true;
+        ReadOnlySpan<byte> lowest = load.Key, highest = load.Key;
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
-            areNew &= row.Key.SequenceCompareTo(lastKey) > 0;
-            if (!Owns(row.Key) || Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true))
-                return AnswerStatus.WrongRange;
+            if (row.Key.SequenceCompareTo(highest) > 0) highest = row.Key;
+            else if (row.Key.SequenceCompareTo(lowest) < 0) lowest = row.Key;
+            if (Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true)) return AnswerStatus.WrongRange;
         }
+        if (!Owns(lowest) || !Owns(highest)) return AnswerStatus.WrongRange;
+        // Usually all rows lie beyond the stored ones, and need not be looked up.
+        bool areNew = lowest.SequenceCompareTo(FindLastKey()) > 0;
         LoadedBytes += load.Writes.Length;
         _changes?.AreRestored = true;
         ulong floor = (ulong)load.Number;
