@@ -125,7 +125,8 @@ internal sealed class GroupClock(Replica replica)
     {
         if (_start is not null) return true;
         if (!IsLeading) return false;
-        _start = (replica.Now, Math.Max(replica.State.GroupTimeMilliseconds, Present));
+        // The time begins at 1, because an entry with time 0 is the mark of a watched group (ChangeKeeper).
+        _start = (replica.Now, Math.Max(1, Math.Max(replica.State.GroupTimeMilliseconds, Present)));
         _advancedAt = null;
         return true;
     }
