@@ -31,7 +31,7 @@ internal sealed class ChangeKeeper
     private readonly RowChanges _entry = new();
     private readonly List<Waiting> _waiting = [];
 
-    // Null while nobody watches.
+    // Null while no changes are kept.
     private ChangeRing? _ring;
     private int _sinceMark;
     private bool _isMarked;
