@@ -21,7 +21,7 @@ public sealed class BundleTests
         _server = new BundleServer((group, _) => _replies[group.Value].Task, node => node == Here, _time);
 
     [Fact]
-    public void Batches_of_one_kind_for_one_silo_leave_together()
+    public void Batches_of_one_kind_for_one_silo_are_sent_together()
     {
         List<string> bundles = Send(Batch(key: 0, group: 1), Batch(key: 1, group: 2), Batch(key: 0, group: 3),
             Batch(key: 0, group: 4, RequestKind.LinearizableRead));
@@ -36,7 +36,7 @@ public sealed class BundleTests
     }
 
     [Fact]
-    public void All_callers_hear_of_a_bundle_that_could_not_be_sent()
+    public void All_callers_get_the_error_if_their_bundle_could_not_be_sent()
     {
         var bundler = new Bundler(_ => throw new InvalidOperationException("not connected"), _scheduler);
         Task[] replies = [bundler.SendAsync(Batch(0, 1)), bundler.SendAsync(Batch(0, 2))];
@@ -47,8 +47,8 @@ public sealed class BundleTests
     [Theory]
     [InlineData("a", true, true)]
     [InlineData("b", true, false)]
-    [InlineData("a", false, false)] // A silo of 0.1.0.
-    public void Bundles_go_only_to_a_leaders_silo_that_takes_them(string leader, bool takesBundles, bool isBundled)
+    [InlineData("a", false, false)] // A silo of version 0.1.0.
+    public void Bundles_go_only_to_a_leaders_silo_that_accepts_them(string leader, bool takesBundles, bool isBundled)
     {
         var keys = new GatewayKeys();
         keys.Learn(group: 1, key: 0, servedBy: "a", leader, takesBundles: takesBundles);
@@ -58,7 +58,7 @@ public sealed class BundleTests
     }
 
     [Fact]
-    public void A_group_that_is_late_again_and_again_travels_alone_for_longer()
+    public void A_group_that_is_repeatedly_late_is_left_out_of_bundles_for_longer_each_time()
     {
         var keys = new GatewayKeys();
         keys.Learn(group: 1, key: 0, "a", "a", takesBundles: true);

@@ -13,8 +13,9 @@ using Orleans.Runtime.MembershipService;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests the schema of the clustering database, and with it what Orleans requires of a membership
-/// table.</summary>
+/// <summary>
+/// Tests the schema of the clustering database, including Orleans' requirements for a membership table.
+/// </summary>
 public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture<PostgresFixture>
 {
     private const string Cluster = "cluster";
@@ -50,7 +51,7 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
     }
 
     [PostgresFact]
-    public async Task A_running_silo_goes_on_while_the_first_schema_is_upgraded()
+    public async Task A_running_silo_keeps_working_while_the_first_schema_is_upgraded()
     {
         string connection = await server.CreateDatabaseAsync();
         await PostgresFixture.ExecuteAsync(connection, ClusterDatabase.Steps[0]);
@@ -165,7 +166,7 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
             {
                 while (!await table.InsertRowAsync(Entry(writer * each + i + 1), (await table.ReadAllAsync()).Version.Next()))
                 {
-                    // Another writer was faster. Orleans reads the table again, too.
+                    // Another writer was faster. Reread the table and retry, as Orleans does.
                 }
             }
         })));
@@ -247,7 +248,7 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
     }
 
     [PostgresFact]
-    public async Task If_two_silos_of_one_name_enter_at_once_the_second_is_refused()
+    public async Task If_two_silos_with_the_same_name_join_at_once_the_second_is_refused()
     {
         string connection = await PreparedAsync();
         IMembershipTable first = new OneNameMembershipTable(await OpenTableAsync(connection));

@@ -11,7 +11,7 @@ public sealed class CoordinationSampleTests(RaftTestCluster cluster) : IAsyncLif
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
-    public async Task A_lock_an_office_and_a_place_pass_on_when_their_owner_dies()
+    public async Task Lock_leadership_and_presence_are_released_when_their_owner_dies()
     {
         using var output = new StringWriter { NewLine = "\n" };
         await Demonstration.RunAsync(cluster.Store, output);

@@ -21,7 +21,7 @@ internal static class DefunctRowsContract
             await AddAsync($"old {status}", status);
             if (status == SiloStatus.Active) kept.Add($"old {status}");
         }
-        // A row stays if any of its times is late enough.
+        // A row is kept if any of its timestamps is recent enough.
         await AddAsync("started", SiloStatus.Dead, started: s_limit);
         await AddAsync("beat", SiloStatus.Joining, heartbeat: s_limit.AddSeconds(1));
         await AddAsync("suspected", SiloStatus.Dead, votes: [s_limit.AddDays(1), s_limit.AddDays(-3)]);

@@ -20,7 +20,9 @@ public sealed class DifferingReplicaTests : IAsyncLifetime
 
     public Task DisposeAsync() => _silos.DisposeAsync();
 
-    /// <summary>The new replica has the same grain key as the failed one, whose activation must make room.</summary>
+    /// <summary>
+    /// The new replica has the same grain key as the failed one, so the old activation must end first.
+    /// </summary>
     [Fact]
     public async Task A_replica_that_differs_is_filled_again_while_its_silo_runs()
     {
@@ -41,7 +43,7 @@ public sealed class DifferingReplicaTests : IAsyncLifetime
         return node.Find(Group)!;
     }
 
-    /// <summary>The map's own array. Only the replica's turn may look it up.</summary>
+    /// <summary>Returns the array stored in the map, not a copy. The lookup must run in the replica's turn.</summary>
     private static Task<byte[]> StoredValueAsync(Replica replica)
     {
         var found = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Hosting;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>
-/// Ends a loop of Orleans 10.4's grain directory when its silo is disposed of. If the silo did not stop in order, that
-/// loop would keep a processor busy until all tests have ended.
+/// Stops a background loop of Orleans 10.4's grain directory when its silo is disposed of. If the silo did not stop
+/// gracefully, that loop would keep a processor busy until all tests have ended.
 /// </summary>
 internal sealed class DirectoryStopper : IHostedService, IDisposable
 {

@@ -208,7 +208,7 @@ public sealed partial class DockerTests : IDisposable
 
     private sealed class Composition
     {
-        // Without these properties, the parser could not follow references to them.
+        // The parser needs these properties to resolve YAML references to the shared sections.
         [YamlMember(Alias = "x-silo")]
         public Service? CommonOfSilos { get; init; }
 

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests silos and activations that end and come back. Each test has a cluster of its own.</summary>
+/// <summary>Tests silos and activations that stop and restart. Each test has its own cluster.</summary>
 public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
 {
     /// <summary>A key in each of the four groups.</summary>
@@ -22,7 +22,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task When_a_silo_dies_all_groups_go_on_and_no_other_replica_is_activated_again(int index)
+    public async Task When_a_silo_dies_all_groups_keep_serving_and_no_other_replica_is_reactivated(int index)
     {
         NodeName victim = RaftTestCluster.Names[index];
         NodeName[] others = [.. RaftTestCluster.Names.Where(n => n != victim)];
@@ -84,7 +84,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         StoreNode store = _cluster.NodeOf(silo).Store!;
         Replica first = store.Find(group)!;
 
-        // This is what a second activation does first.
+        // Simulate a second activation, which begins by opening the replica.
         Replica second = await store.OpenReplicaAsync(group, TaskScheduler.Default);
         Assert.True(second.Incarnation > first.Incarnation);
         TimeSpan fenced = await RaftTestCluster.WaitAsync("the first activation's replica has stopped", () =>

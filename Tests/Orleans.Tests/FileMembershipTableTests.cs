@@ -86,7 +86,7 @@ public sealed class FileMembershipTableTests : IDisposable
             {
                 while (!await table.InsertRow(Entry(writer * Each + i + 1), (await table.ReadAll()).Version.Next()))
                 {
-                    // Another writer was faster. Orleans reads the table again, too.
+                    // Another writer was faster. Reread the table and retry, as Orleans does.
                 }
             }
         })));
@@ -106,7 +106,7 @@ public sealed class FileMembershipTableTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_is_no_membership_file_is_refused_by_name()
+    public async Task An_invalid_membership_file_is_refused_and_named_in_the_error()
     {
         await OpenAsync();
         await File.WriteAllTextAsync(FileName, "hello");

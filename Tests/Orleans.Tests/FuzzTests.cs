@@ -14,8 +14,8 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>
-/// Fuzzes what a silo and a client read from outside, with the fuzzer of <c>Tests/Fuzz</c>. FUZZ_INPUTS sets the number
-/// of inputs. FUZZ_SEED and FUZZ_NUMBER replay one input.
+/// Fuzzes the external inputs of silos and clients with the fuzzer of <c>Tests/Fuzz</c>. FUZZ_INPUTS sets the number of
+/// inputs. FUZZ_SEED and FUZZ_NUMBER replay one input.
 /// </summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
@@ -74,7 +74,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         $"FUZZ_SEED={seed} FUZZ_NUMBER={number} dotnet test Tests/Orleans.Tests -c Release "
         + $"--filter DisplayName~{target}";
 
-    /// <summary>A target that only these tests can replay, not the program of <c>Tests/Fuzz</c>.</summary>
+    /// <summary>A target that only these tests can replay. The <c>Tests/Fuzz</c> program cannot.</summary>
     private abstract class OrleansFuzzTarget : FuzzTarget
     {
         public override string Replay(ulong seed, long number) => ReplayOf(Name, seed, number);
@@ -178,7 +178,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         private static bool NamesItsKey(string problem) => SiloSettings.All.Any(option =>
             problem.StartsWith($"{SiloSettings.Section}:{option.Key} ({option.Option}) is '",
                 StringComparison.Ordinal))
-            // A security setting is named without its value, and also if it is misspelt.
+            // A problem with a security setting names the key, even a misspelt one, but omits the value.
             || Grains.SiloProtection.IsSecurityKey(problem[(SiloSettings.Section.Length + 1)..]);
     }
 
@@ -218,7 +218,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             for (int i = 0; i < texts.Length; i++)
             {
                 string[] parts = texts[i].Split(texts[i].Contains(']', StringComparison.Ordinal) ? "]:" : ":");
-                // .NET ignores NUL characters after a number. An argument of a program cannot hold any.
+                // .NET ignores NUL characters after a number. A command-line argument cannot contain NUL.
                 string port = parts.Length == 1 ? "30000" : parts[1].TrimStart('0').TrimEnd('\0');
                 if (port != endpoints[i].Port.ToString(CultureInfo.InvariantCulture))
                     throw new FindingException($"'{texts[i]}' read as {endpoints[i]}");

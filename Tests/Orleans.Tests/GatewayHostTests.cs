@@ -20,7 +20,7 @@ public sealed class GatewayHostTests
     [InlineData("[::1", "'[::1'")]
     [InlineData("[::1]5", "'[::1]5'")]
     [InlineData("http://host-a", "'http://host-a'")]
-    public void A_text_that_is_no_gateway_is_named_in_the_error(string list, string named) =>
+    public void An_invalid_gateway_is_named_in_the_error(string list, string named) =>
         Assert.StartsWith($"{named} is no gateway",
             Assert.Throws<ArgumentException>(() => HostAddress.ParseGateways(list)).Message, StringComparison.Ordinal);
 }

@@ -2,8 +2,10 @@ using Orleans.Raft.Client;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests how a client finds the silo of a group's leader. Each key leads to a fixed gateway, which is unknown
-/// at first.</summary>
+/// <summary>
+/// Tests how a client finds the silo of a group's leader. Each grain key is always routed to the same gateway, but the
+/// client does not know at first which one.
+/// </summary>
 public sealed class GatewayKeysTests
 {
     private readonly GatewayKeys _keys = new();

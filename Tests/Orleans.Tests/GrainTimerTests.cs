@@ -36,7 +36,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
     public async Task A_grain_timer_drives_a_replica_and_pauses_while_its_group_is_silent()
     {
         Replica[] silent = [.. ReplicasOf(Silent)];
-        // A group wakes for a moment when its cluster has news for it, such as what all nodes can do.
+        // A group wakes briefly when something changes in the cluster, such as the feature level of all nodes.
         await RaftTestCluster.WaitAsync("a silent group is not ticked while one that is used is", async () =>
         {
             await RaftTestCluster.WaitAsync("the group is silent", () => silent.All(replica => replica.IsAsleep));
@@ -62,7 +62,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
         NodeName silo = RaftTestCluster.Names[0];
         StoreNode store = _cluster.NodeOf(silo).Store!;
         Timer first = TimersOf(Busy, silo).Single();
-        // This is what a second activation does first.
+        // Simulate a second activation, which begins by opening the replica.
         Replica second = await store.OpenReplicaAsync(Busy, TaskScheduler.Default);
         await RaftTestCluster.WaitAsync("the first activation's timer is gone", () => first.IsDisposed);
         second.Stop("its grain was deactivated");

@@ -6,7 +6,7 @@ using Orleans.Runtime;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests that a silo goes on writing heartbeats while and after the table cannot be used.</summary>
+/// <summary>Tests that a silo keeps writing heartbeats during and after an outage of the table.</summary>
 public sealed class HeartbeatMembershipTableTests
 {
     private readonly VirtualTime _time = new();

@@ -2,21 +2,23 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>A real disk on which a test can hold writes to the log and then let them fail. It can also hold the reading
-/// of snapshots.</summary>
+/// <summary>
+/// A real disk on which a test can block writes to the log and then make them fail. A test can also block reads of
+/// snapshots.
+/// </summary>
 internal sealed class HoldingDisk(IDisk disk) : IDisk
 {
     private volatile TaskCompletionSource? _hold;
 
     public string Description => disk.Description;
 
-    /// <summary>Snapshots can be read once this task completes. By default it has.</summary>
+    /// <summary>Snapshots can be read once this task completes. By default it is already complete.</summary>
     public Task SnapshotGate { get; init; } = Task.CompletedTask;
 
     /// <summary>From now on, writes to the log do not complete.</summary>
     public void HoldLog() => _hold = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Lets all held writes fail.</summary>
+    /// <summary>Makes all blocked writes fail.</summary>
     public void FailLog() =>
         _hold!.SetException(new DiskException(DiskFailure.Io, "log", "The disk of this test has failed."));
 

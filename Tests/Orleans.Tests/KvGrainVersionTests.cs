@@ -51,7 +51,7 @@ public sealed class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetim
     {
         await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Kv.Transact([Low, High], (values, transaction) =>
         {
-            // This fails for reads from different moments, and the caller must not see that.
+            // This throws if the values were read at different moments. The exception must not reach the caller.
             Assert.Equal(values[0], values[1]);
             transaction.Put(Low, [.. values[0] ?? [], 1]).Put(High, [.. values[1] ?? [], 1]);
         })));
@@ -91,7 +91,7 @@ public sealed class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetim
     }
 
     [Fact]
-    public async Task A_watch_stays_on_its_silo_and_moves_only_if_that_is_gone()
+    public async Task A_watch_stays_on_its_silo_and_moves_only_if_that_silo_is_gone()
     {
         KvWatch watch = KvWatch.Prefix(High) with { Silo = "gone" };
         var silos = new HashSet<string?>();

@@ -49,8 +49,10 @@ public sealed class LocalTimeMembershipTableTests
         }
     }
 
-    /// <summary>The other silos could not write their heartbeats either, and Orleans waits before it tries
-    /// again.</summary>
+    /// <summary>
+    /// During the outage the other silos could not write their heartbeats either, and Orleans waits before it retries a
+    /// heartbeat.
+    /// </summary>
     [Fact]
     public async Task After_the_table_could_not_be_reached_silence_counts_from_zero()
     {
@@ -66,7 +68,7 @@ public sealed class LocalTimeMembershipTableTests
     }
 
     [Fact]
-    public async Task Only_the_latest_vote_against_a_silo_counts_and_its_age_from_when_it_was_read()
+    public async Task Only_the_latest_vote_against_a_silo_counts_and_it_ages_from_when_it_was_read()
     {
         Add(SiloStatus.Active);
         Vote(s_other, s_theirs);
@@ -101,12 +103,12 @@ public sealed class LocalTimeMembershipTableTests
     }
 
     [Fact]
-    public async Task Old_rows_stay_while_a_silo_starts_whose_clock_is_far_behind()
+    public async Task Old_rows_are_kept_while_a_silo_whose_clock_is_far_behind_is_starting()
     {
         Add(SiloStatus.Joining);
         await _table.CleanupDefunctSiloEntries(_clock.GetUtcNow().AddDays(-7));
         Assert.Equal(SiloStatus.Joining, (await ReadAsync()).Status);
-        // The silo has died since: no start takes that long.
+        // No start takes an hour, so the silo must have died.
         _clock.Advance(TimeSpan.FromHours(1));
         await _table.CleanupDefunctSiloEntries(_clock.GetUtcNow().AddDays(-7));
         Assert.Empty((await _table.ReadAll()).Members);

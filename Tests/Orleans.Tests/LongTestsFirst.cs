@@ -2,7 +2,7 @@ using Orleans.Raft.Chaos.Silos.Tests;
 using Orleans.Raft.Hosts.Tests;
 using Xunit.Abstractions;
 
-// These tests mostly wait for timeouts and for other processes, so two cores carry three of them.
+// These tests mostly wait for timeouts and for other processes, so three can run at once on two cores.
 [assembly: CollectionBehavior(MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer("Orleans.Raft.Orleans.Tests.LongTestsFirst", "Orleans.Raft.Orleans.Tests")]
 

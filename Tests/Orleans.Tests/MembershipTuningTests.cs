@@ -8,8 +8,10 @@ using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests how soon a dead silo is declared dead, with the options of the program's own host. Slots wait for
-/// that; elections do not.</summary>
+/// <summary>
+/// Tests how soon a dead silo is declared dead, using the options of the Silo program's host. Slots move only after
+/// that declaration; elections do not wait for it.
+/// </summary>
 public sealed class MembershipTuningTests
 {
     [Fact]
@@ -32,8 +34,10 @@ public sealed class MembershipTuningTests
         Assert.Equal(SiloEntrance.AlivePeriod, membership.IAmAliveTablePublishTimeout);
     }
 
-    /// <summary>After a failed heartbeat, a silo of version 0.1.0 waits up to 64 s. If silos that are silent for so long
-    /// were not among those whose votes are needed, one vote would be enough to declare a silo dead.</summary>
+    /// <summary>
+    /// After a failed heartbeat, a silo of version 0.1.0 waits up to 64 s. A silo that is silent for that long must
+    /// still count when Orleans calculates how many votes it needs. Otherwise a single vote could declare a silo dead.
+    /// </summary>
     [Fact]
     public async Task Neither_a_database_outage_nor_a_wrong_clock_takes_a_silos_vote_or_declares_it_dead()
     {

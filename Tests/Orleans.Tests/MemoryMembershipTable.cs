@@ -44,7 +44,7 @@ internal sealed class MemoryMembershipTable : IMembershipTable
 
     public void Add(MembershipEntry entry) => Assert.True(_rows.Insert(entry, _rows.ReadAll().Version.Next()));
 
-    /// <summary>Changes a row as another silo does.</summary>
+    /// <summary>Changes a row as another silo would.</summary>
     public void Change(SiloAddress silo, Action<MembershipEntry> change)
     {
         (MembershipEntry entry, string etag) = _rows.ReadRow(silo).Members[0];

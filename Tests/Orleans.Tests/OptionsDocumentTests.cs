@@ -7,10 +7,10 @@ using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Compares the table of a silo's options, and the file with their defaults, with the code.</summary>
+/// <summary>Checks that the documented table of silo options and the file of defaults match the code.</summary>
 public sealed partial class OptionsDocumentTests
 {
-    /// <summary>The default in the table of an option that has none.</summary>
+    /// <summary>The text in the table's default column for an option without a default.</summary>
     private const string None = "none";
 
     private static readonly string[] s_units = ["text", "flag", "port", "MiB", "s", "groups", "replicas", "number"];

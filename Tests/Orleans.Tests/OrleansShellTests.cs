@@ -58,7 +58,7 @@ public sealed class OrleansMergeTests : ShellMergeContract
     protected override Task StopHostAsync() => _cluster.DisposeAsync();
 }
 
-/// <summary>Test classes that share a cluster none of them breaks.</summary>
+/// <summary>Test classes that can share a cluster because none of them breaks it.</summary>
 [CollectionDefinition(nameof(SharedCluster))]
 public sealed class SharedCluster : ICollectionFixture<RaftTestCluster>
 {

@@ -13,7 +13,10 @@ public sealed class PooledFrameTests : IDisposable
 
     public void Dispose() => _services.Dispose();
 
-    /// <summary>The repeated name is written as a reference, whose number counts the frame.</summary>
+    /// <summary>
+    /// The repeated name is serialized as a numbered reference. The frame must count in that numbering as an array
+    /// does.
+    /// </summary>
     [Fact]
     public void A_frame_has_the_bytes_of_the_array_that_older_silos_send()
     {
@@ -27,7 +30,7 @@ public sealed class PooledFrameTests : IDisposable
     }
 
     [Fact]
-    public void A_frame_that_is_sent_again_does_not_read_its_returned_array()
+    public void A_frame_that_is_sent_again_does_not_read_the_array_it_returned_to_the_pool()
     {
         var frame = PooledFrame.CopyOf([1, 2, 3]);
         Assert.Equal([1, 2, 3], Serializer.Deserialize<byte[]>(Serializer.SerializeToArray(frame)));

@@ -8,7 +8,9 @@ using Orleans.TestingHost;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests silo processes that find each other by PostgreSQL, and Orleans' grain storage there.</summary>
+/// <summary>
+/// Tests silo processes that find each other through PostgreSQL, and Orleans' PostgreSQL grain storage.
+/// </summary>
 public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture<PostgresFixture>, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("postgres-silos-").FullName;

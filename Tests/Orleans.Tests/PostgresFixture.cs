@@ -38,7 +38,7 @@ public sealed class PostgresFixture : IAsyncLifetime
     {
         await using NpgsqlConnection connection = new(connectionString);
         await connection.OpenAsync();
-        // The texts belong to the tests.
+        // The SQL comes from the tests.
 #pragma warning disable CA2100
         await using var command = new NpgsqlCommand(text, connection);
 #pragma warning restore CA2100

@@ -21,7 +21,8 @@ internal sealed class ProgramProcess : IDisposable
     public static ProgramProcess Start(string project, params string[] arguments)
     {
         ProcessStartInfo start = ProgramFiles.Command(ProgramFiles.Find(project), arguments);
-        // The program ends with the tests, even if these are killed. It does not need its standard input for a command.
+        // The program exits with the test process, even if that process is killed. This uses the program's standard
+        // input, which it does not need to run a command.
         LifeLine.Tie(start);
         return Start(start);
     }

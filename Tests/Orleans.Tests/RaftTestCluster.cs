@@ -86,7 +86,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        // If a silo cannot stop, only this test fails, and the others go on.
+        // If a silo cannot stop, only this test fails, and the others continue.
         await Cluster.StopAllSilosAsync().WaitAsync(StopDeadline);
         await Cluster.DisposeAsync().AsTask().WaitAsync(StopDeadline);
         Directory.Delete(_directory, recursive: true);
@@ -103,7 +103,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
     internal IGrainFactory GrainsOf(NodeName silo) =>
         HandleOf(silo).SiloHost.Services.GetRequiredService<IGrainFactory>();
 
-    /// <summary>Calls this grain of a silo directly, without the checks that a client makes before it sends.</summary>
+    /// <summary>Calls a silo's IKvGrain directly, without the checks that a client makes before it sends.</summary>
     internal IKvGrain KvGrainOn(NodeName silo) =>
         ActivatorUtilities.CreateInstance<KvGrain>(HandleOf(silo).SiloHost.Services);
 
@@ -119,7 +119,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
         return Cluster.KillSiloAsync(HandleOf(silo));
     }
 
-    /// <summary>Lets a running silo declare a killed one dead, instead of waiting until probes fail.</summary>
+    /// <summary>Makes a running silo declare a killed one dead, instead of waiting until probes fail.</summary>
     internal Task DeclareDeadAsync(SiloAddress dead) => HandleOf(SiloNames.First(silo => !_killed.Contains(silo)))
         .SiloHost.Services.GetRequiredService<IClusterMembershipService>().TryKill(dead);
 

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class RepairTests
 {
     [Fact]
-    public async Task The_last_slot_goes_on_and_its_silo_outlives_the_return_of_the_lost_databases()
+    public async Task The_last_slot_continues_alone_and_its_silo_survives_the_return_of_the_lost_databases()
     {
         await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 1);
         IKeyValueStore store = cluster.Silos.Store;
@@ -43,7 +43,7 @@ public sealed class RepairTests
     [InlineData(-500, -500)]
     [InlineData(30, 0)]
     [InlineData(540, 500)]
-    public void The_delay_of_an_answer_is_no_difference_of_clocks(int timeMilliseconds, int offsetMilliseconds)
+    public void A_delayed_answer_is_not_mistaken_for_a_clock_offset(int timeMilliseconds, int offsetMilliseconds)
     {
         DateTimeOffset asked = DateTimeOffset.UnixEpoch;
         Assert.Equal(TimeSpan.FromMilliseconds(offsetMilliseconds),

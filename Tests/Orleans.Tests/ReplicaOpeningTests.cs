@@ -9,8 +9,9 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests replicas that take longer to open than Orleans allows an activation to take, as large ones
-/// do.</summary>
+/// <summary>
+/// Tests replicas that take longer to open than Orleans' activation timeout. This happens with large replicas.
+/// </summary>
 public sealed class ReplicaOpeningTests : IAsyncLifetime
 {
     private static readonly GroupId Group = new(1);

@@ -10,19 +10,23 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Stops silo processes in order and starts them again, one after the other, while clients use them.</summary>
+/// <summary>Gracefully stops and restarts silo processes, one after the other, while clients use them.</summary>
 public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>, IDisposable
 {
-    /// <summary>A silo ends at once if it cannot stop in time, and this machine may be slow.</summary>
+    /// <summary>
+    /// A silo exits abruptly if it cannot stop in time. Allow plenty of time, because this machine may be slow.
+    /// </summary>
     private static readonly string[] s_patient = ["--stop-within", "100"];
 
     private readonly string _directory = Directory.CreateTempSubdirectory("rolling-").FullName;
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    /// <summary>Silos and clients find each other by a database, as in production. Without a PostgreSQL server they use
-    /// a file.</summary>
+    /// <summary>
+    /// Silos and clients find each other through a database, as in production. Without a PostgreSQL server they use a
+    /// file.
+    /// </summary>
     [Fact]
     public async Task No_request_fails_while_all_silos_are_restarted_one_after_the_other()
     {

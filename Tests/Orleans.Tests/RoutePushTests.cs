@@ -21,7 +21,7 @@ public sealed class RoutePushTests(RaftTestCluster cluster) : IClassFixture<Raft
     public async Task A_wait_for_new_routes_ends_when_there_are_some_and_not_before()
     {
         IRouterGrain router = cluster.GrainsOf(RaftTestCluster.Names[0]).GetGrain<IRouterGrain>(0);
-        // That is news, too.
+        // A rise of the feature level also changes the routes, so wait for it first.
         await RaftTestCluster.WaitAsync("all nodes know versions", async () => (await router.GetRoutes()).Level == 1);
         RoutesMessage known = await router.GetRoutes();
         // The answer comes at once, because the version is unknown.

@@ -30,7 +30,7 @@ public sealed class ShapeTests
     [Theory]
     [InlineData(typeof(KvGrain))]
     [InlineData(typeof(RouterGrain))]
-    public void Grains_that_clients_call_interleave_and_run_on_the_silo_that_the_call_enters(Type grain)
+    public void Grains_that_clients_call_interleave_and_run_on_the_silo_that_receives_the_call(Type grain)
     {
         Assert.NotNull(grain.GetCustomAttribute<ReentrantAttribute>());
         Assert.NotNull(grain.GetCustomAttribute<StatelessWorkerAttribute>());
@@ -85,7 +85,8 @@ public sealed class ShapeTests
         Assert.True(replica.ElectionTimeout >= TimeSpan.FromMilliseconds(300));
         Assert.True(silo.TickPeriod >= TimeSpan.FromMilliseconds(15));
         Assert.True(3 * silo.TickPeriod <= replica.HeartbeatInterval);
-        // Calls to another program end long before the 30 s of Orleans, even if the caller does not wait for them.
+        // Calls to another process time out long before Orleans' default of 30 s, even if the caller does not await
+        // them.
         MethodInfo[] methods =
         [
             .. typeof(IRouterGrain).GetMethods(), .. typeof(ISiloTransport).GetMethods(),

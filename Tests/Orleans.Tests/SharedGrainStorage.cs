@@ -7,7 +7,7 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Grain storage that outlives silos, like a database. A test can let it fail.</summary>
+/// <summary>Grain storage that outlives silos, like a database. A test can make it fail.</summary>
 internal sealed class SharedGrainStorage
 {
     private readonly Lock _lock = new();

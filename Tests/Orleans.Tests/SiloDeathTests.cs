@@ -18,7 +18,7 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task Writes_go_on_when_a_silo_is_killed_and_no_acknowledged_write_is_lost()
+    public async Task Writes_continue_when_a_silo_is_killed_and_no_acknowledged_write_is_lost()
     {
         using var silos = new SiloCluster(_directory);
         await RunAsync(silos, "local disks", holdersAsync: null);
@@ -85,8 +85,10 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
             || (await holdersAsync()).Values.Distinct().Count() == SiloCluster.Count;
     }
 
-    /// <summary>Kills a silo and waits until every group takes writes again. With slots, it also waits until all
-    /// replicas live again.</summary>
+    /// <summary>
+    /// Kills a silo and waits until every group takes writes again. With slots, it also waits until all replicas are
+    /// running again.
+    /// </summary>
     /// <returns>How long that took, in words.</returns>
     private static async Task<string> KillAsync(SiloCluster silos, int victim, IClusterAdministration administration,
         GroupProbe[] writers, Func<Task<IReadOnlyDictionary<string, string>>>? holdersAsync)
@@ -109,7 +111,7 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
         return $"every group took a write {slowest.TotalMilliseconds:F0} ms after the kill{live}";
     }
 
-    /// <summary>Whether every group has all its replicas, each with what was committed.</summary>
+    /// <summary>Whether every group has all its replicas, and each replica has the committed entries.</summary>
     private static bool AreAllLive(ClusterStatus status, Dictionary<GroupId, LogIndex> committed) =>
         SlotTestCluster.AreAllLive(status) && status.Replicas.All(replica =>
             !committed.TryGetValue(replica.Group, out LogIndex index) || replica.Applied >= index);

@@ -70,7 +70,10 @@ public sealed class SiloEntranceTests
         Assert.Equal(SiloStatus.Active, _table.Find(silent).Status);
     }
 
-    /// <summary>As containers do: their addresses go with them, so nothing refuses a connection.</summary>
+    /// <summary>
+    /// This happens with containers. The old address disappears with the container, so connections to it get no answer
+    /// instead of being refused.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -84,7 +87,7 @@ public sealed class SiloEntranceTests
         Assert.Equal(SiloStatus.Active, _table.Find(dead).Status);
         _time.Advance(TimeSpan.FromSeconds(6));
         Assert.Equal(SiloStatus.Dead, _table.Find(dead).Status);
-        // It still waits for a silent silo of another name if no silo is up.
+        // If no silo is up, the starting silo still waits for a silent silo that has a different name.
         Assert.Equal(isClusterUp, entering.IsCompleted);
         _time.Advance(SiloEntrance.SilenceLimit);
         Assert.Equal(await entering, Assert.Single(_table.Find(dead).SuspectTimes!).Item1);
@@ -103,7 +106,7 @@ public sealed class SiloEntranceTests
         Assert.Equal(SiloStatus.Active, _table.Find(holder).Status);
     }
 
-    /// <summary>No silo can write heartbeats then.</summary>
+    /// <summary>No silo can write heartbeats while the table is unavailable.</summary>
     [Fact]
     public void Silence_does_not_count_while_the_table_does_not_answer()
     {
@@ -179,7 +182,7 @@ public sealed class SiloEntranceTests
         return address;
     }
 
-    /// <summary>Lets a silo at port 1 enter, until it is done or has to wait.</summary>
+    /// <summary>Starts joining a silo at port 1, and runs until it has joined or has to wait.</summary>
     private Task<SiloAddress> Enter(string name)
     {
         var entrance = new SiloEntrance(_table, new(name), new IPEndPoint(IPAddress.Loopback, 1), _time, _warnings.Add,

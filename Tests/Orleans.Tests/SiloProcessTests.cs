@@ -49,7 +49,7 @@ public sealed class SiloProcessTests : IDisposable
         Assert.Contains("nodes", reason, StringComparison.Ordinal);
     }
 
-    /// <summary>Orleans distinguishes the runs of a silo by the second of their start.</summary>
+    /// <summary>Orleans distinguishes the runs of a silo by their start times, in whole seconds.</summary>
     [Fact]
     public async Task A_silo_starts_again_after_its_machines_clock_was_set_back()
     {

@@ -3,8 +3,9 @@ using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests a silo process that cannot stop in order, because another process has locked its membership
-/// file.</summary>
+/// <summary>
+/// Tests a silo process that cannot stop gracefully, because another process has locked its membership file.
+/// </summary>
 public sealed class SiloStopTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("stop-").FullName;

@@ -11,8 +11,9 @@ public sealed class SlotAddedTests
 {
     private static readonly NodeName s_added = new("slot-0");
 
-    /// <summary>The new slot has the name that sorts first. In a cluster that has yet to form, that slot
-    /// decides.</summary>
+    /// <summary>
+    /// The new slot's name sorts first. In a cluster that had not formed yet, that slot would decide how it forms.
+    /// </summary>
     [Fact]
     public async Task A_slot_that_is_added_joins_while_silos_are_restarted_one_after_the_other()
     {

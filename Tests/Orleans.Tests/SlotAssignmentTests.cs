@@ -2,8 +2,10 @@ using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests which silo gets which slot. In the texts, a slot is its zone and a number, such as <c>a1</c>. Silos
-/// are named A, B, C and so on.</summary>
+/// <summary>
+/// Tests which silo gets which slot. In the test data, a slot is written as its zone and a number, such as <c>a1</c>.
+/// Silos are named A, B, C and so on.
+/// </summary>
 public sealed class SlotAssignmentTests
 {
     [Theory]
@@ -20,7 +22,7 @@ public sealed class SlotAssignmentTests
     }
 
     [Theory]
-    // A slot goes to the silo with the fewest, and among these to one that has its zone.
+    // A slot goes to the silo with the fewest slots. In a tie, a silo that has a slot of the same zone wins.
     [InlineData("A:a1 B:b2 C:c3", "C", "A:a1,c3 B:b2")]
     [InlineData("A:a1,a4 B:b2,b5 C:a3,b6", "C", "A:a1,a3,a4 B:b2,b5,b6")]
     [InlineData("A:a1,a2 B:b2 C:a3", "C", "A:a1,a2 B:a3,b2")]
@@ -79,7 +81,7 @@ public sealed class SlotAssignmentTests
     }
 
     [Fact]
-    public void A_release_is_withdrawn_if_it_would_not_even_out_anything_any_more()
+    public void A_release_is_withdrawn_if_it_would_no_longer_improve_the_balance()
     {
         const string Before = "A:a1,b2 B:";
         SlotRow[] rows = SlotAssignment.Next(Parse(Before), Up(Before), Candidates(Before));

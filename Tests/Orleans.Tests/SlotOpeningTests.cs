@@ -7,8 +7,10 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Tests a slot whose storage takes long to open.</summary>
 public sealed class SlotOpeningTests
 {
-    /// <summary>A silo opens a slot that the registry has not given to it. It has to stop the slot, but only after it
-    /// is completely open.</summary>
+    /// <summary>
+    /// A silo opens a slot that the registry has not given to it. The silo has to stop the slot, but only after the
+    /// slot is completely open.
+    /// </summary>
     [Fact]
     public async Task A_slot_that_belongs_to_another_silo_is_stopped_completely_once_it_is_open()
     {

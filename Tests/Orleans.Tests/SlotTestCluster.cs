@@ -78,7 +78,7 @@ internal sealed class SlotTestCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await Silos.DisposeAsync();
 
-    /// <summary>Ends a silo at once, and lets the others declare it dead.</summary>
+    /// <summary>Kills a silo, and makes the others declare it dead.</summary>
     public async Task KillAsync(NodeName silo)
     {
         SiloAddress address = Silos.AddressOf(silo);

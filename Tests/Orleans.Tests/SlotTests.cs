@@ -54,13 +54,13 @@ public sealed class SlotTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task If_two_silos_host_a_slot_only_one_goes_on_and_the_history_is_linearizable()
+    public async Task If_two_silos_host_a_slot_only_one_continues_and_the_history_is_linearizable()
     {
         await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
         output.WriteLine($"time {await HostTwiceAsync(cluster, Operations)}");
     }
 
-    /// <summary>Lets a second silo host each slot, one after the other, under load, and checks the history.</summary>
+    /// <summary>Makes a second silo host each slot, one after the other, under load, and checks the history.</summary>
     internal static async Task<string> HostTwiceAsync(SlotTestCluster cluster, int operations)
     {
         NodeName[] silos = cluster.Silos.SiloNames;
@@ -89,8 +89,9 @@ public sealed class SlotTests(ITestOutputHelper output)
         return load.Judge("slots held twice");
     }
 
-    /// <summary>The registry moves to every new silo whose name sorts first. No silo may go on asking the one
-    /// before.</summary>
+    /// <summary>
+    /// The registry moves to every new silo whose name sorts first. No silo may keep asking the previous registry.
+    /// </summary>
     [Fact]
     public async Task Every_silo_finds_the_registry_wherever_it_moves()
     {
@@ -190,7 +191,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Slots_go_on_without_the_registry_and_it_works_again_when_its_storage_is_back()
+    public async Task Slots_keep_serving_without_the_registry_which_recovers_when_its_storage_is_back()
     {
         await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
         NodeName[] silos = cluster.Silos.SiloNames;
@@ -198,7 +199,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         ulong[][] incarnations = Incarnations(silos);
         cluster.Registry.IsLost = true;
         cluster.Registry.Touch();
-        // The registry is on the first silo. The next one cannot even read its table.
+        // The registry is on the first silo. Its successor on the next silo cannot even read the table.
         await cluster.KillAsync(silos[0]);
         await RaftTestCluster.WaitAsync("the dead silo is found dead", async () =>
             (await cluster.Silos.Administration.GetStatusAsync()).Nodes.Count(node => node.IsUp) == 2);

@@ -153,7 +153,7 @@ public sealed partial class TelemetryTests
 
         public string Address { get; }
 
-        /// <summary>Whether protobuf that contains a text was posted to a path.</summary>
+        /// <summary>Whether a protobuf message containing the text was posted to the path.</summary>
         public bool Has(string path, string text) => _taken.Any(taken => taken.Path == path
             && taken.Body.Contains(text, StringComparison.Ordinal));
 

@@ -13,7 +13,7 @@ public sealed class TransactionTests(RaftTestCluster cluster) : IAsyncLifetime
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
-    public async Task A_lock_is_taken_by_one_and_its_version_fences_the_others()
+    public async Task Only_one_caller_gets_a_lock_and_its_version_fences_the_others()
     {
         IKeyValueStore store = cluster.Store;
         WriteResult[] tries = await Task.WhenAll(Enumerable.Range(0, 20).Select(i =>
@@ -28,7 +28,7 @@ public sealed class TransactionTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watcher_is_told_changes_of_all_groups_until_it_stops_and_goes_on_by_its_token()
+    public async Task A_watcher_receives_changes_of_all_groups_until_it_stops_and_resumes_from_its_token()
     {
         IKeyValueStore store = cluster.Store;
         string[] keys = ["\u0001", "A", "Z", "z", "\u00ff"];
@@ -50,7 +50,7 @@ public sealed class TransactionTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_row_with_a_time_to_live_is_there_for_its_time_and_then_gone()
+    public async Task A_row_with_a_time_to_live_exists_until_it_expires()
     {
         IKeyValueStore store = cluster.Store;
         var lived = Stopwatch.StartNew();

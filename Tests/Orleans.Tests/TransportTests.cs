@@ -27,12 +27,13 @@ public sealed class TransportTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task While_a_frame_waits_for_its_reply_only_that_silo_is_sent_nothing()
+    public async Task A_frame_that_waits_for_its_reply_blocks_sending_only_to_that_silo()
     {
         NodeName slow = RaftTestCluster.Names[2];
         await LeadFromAsync(RaftTestCluster.Names[0], RaftTestCluster.Names[1]);
         _watch.Hold(_cluster.AddressOf(slow).ToParsableString());
-        // One frame from each of the two other silos. Not every frame waits, so it takes some writes.
+        // Expect one frame from each of the two other silos. Not every frame waits for a reply, so this takes several
+        // writes.
         await RaftTestCluster.WaitAsync("frames to the slow silo wait", async () =>
         {
             await Task.WhenAll(Enumerable.Range(0, 200).Select(i =>
@@ -51,7 +52,9 @@ public sealed class TransportTests : IAsyncLifetime
         Assert.True(_watch.Frames > 10, $"only {_watch.Frames} frames were seen");
     }
 
-    /// <summary>Shares the leadership of all groups among some silos, for good.</summary>
+    /// <summary>
+    /// Spreads the leadership of all groups over the given silos, with balancing off so that it stays there.
+    /// </summary>
     private async Task LeadFromAsync(params NodeName[] leaders)
     {
         await _cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false));
@@ -63,8 +66,10 @@ public sealed class TransportTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Counts frames between silos. It holds frames to one silo that wait for a reply, until the test releases
-    /// them.</summary>
+    /// <summary>
+    /// Counts frames between silos. Frames that go to one chosen silo and wait for a reply are held until the test
+    /// releases them.
+    /// </summary>
     private sealed class FrameWatch : IOutgoingGrainCallFilter
     {
         private readonly Lock _lock = new();
@@ -80,7 +85,7 @@ public sealed class TransportTests : IAsyncLifetime
         /// held.</summary>
         public int MostWaiting { get; private set; }
 
-        /// <summary>How many frames were sent between two silos after one was held there.</summary>
+        /// <summary>How many frames were sent between two silos after a frame between them was held.</summary>
         public int SentAfterHeld { get; private set; }
 
         public int Frames { get; private set; }
@@ -94,7 +99,7 @@ public sealed class TransportTests : IAsyncLifetime
 
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
-            // Frames of liveness and of the controller are sent separately from those of replicas.
+            // Liveness frames and controller frames are sent separately from the replicas' frames.
             if (context.MethodName is not ("Deliver" or "Pass")
                 || context.Request.GetArgument(0) is not PooledFrame frame
                 || FrameReader.TryOpen(frame.Bytes, out FrameHeader header, out _) != FrameStatus.Ok)

@@ -16,7 +16,7 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
     private const int Operations = 2_000;
 
     [PostgresFact]
-    public async Task If_two_silos_host_a_slot_in_PostgreSQL_only_one_goes_on_and_the_history_is_linearizable()
+    public async Task If_two_silos_host_a_slot_in_PostgreSQL_only_one_continues_and_the_history_is_linearizable()
     {
         var databases = new Dictionary<NodeName, PostgresOptions>();
         foreach (NodeName slot in SlotTestCluster.Slots)
@@ -34,7 +34,7 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
     }
 
     [Fact]
-    public async Task If_two_activations_open_one_disk_only_one_goes_on_and_the_history_is_linearizable()
+    public async Task If_two_activations_open_one_disk_only_one_continues_and_the_history_is_linearizable()
     {
         var silos = new RaftTestCluster();
         await silos.InitializeAsync();
@@ -59,8 +59,10 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
         }
     }
 
-    /// <summary>Opens a second activation of a replica, and waits until the silo has started a third. The second one
-    /// ends here, or earlier if the silo was faster.</summary>
+    /// <summary>
+    /// Opens a second activation of a replica, and waits until the silo has started a third. This method stops the
+    /// second activation, unless the silo has already replaced it.
+    /// </summary>
     private static async Task ActivateTwiceAsync(StoreNode store, GroupId group)
     {
         Replica first = store.Find(group)!;

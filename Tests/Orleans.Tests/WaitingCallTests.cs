@@ -46,7 +46,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
         Replica replica = _cluster.NodeOf(leader).Store!.Find(Group)!;
         await RaftTestCluster.WaitAsync("the leader has stepped down", () => replica.Status.Role != "leader");
         await RaftTestCluster.WaitAsync("the call ended", () => waiting.IsCompleted);
-        // The call may have had an answer or a timeout, but no answer that says that the write was applied.
+        // The call may return or time out, but it must not report that the write was applied.
         if (waiting.IsCompletedSuccessfully)
             Assert.Equal(GroupReplyStatus.Unknown, (GroupReplyStatus)(await waiting).Status);
         else Assert.IsType<TimeoutException>(waiting.Exception!.InnerException);

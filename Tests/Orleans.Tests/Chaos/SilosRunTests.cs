@@ -6,10 +6,12 @@ namespace Orleans.Raft.Chaos.Silos.Tests;
 
 public sealed class SilosRunTests(ITestOutputHelper output)
 {
-    /// <summary>The run goes on until a whole history was checked and every fault that is possible here has
-    /// happened.</summary>
+    /// <summary>
+    /// The run continues until a complete history has been checked and every fault that this machine allows has
+    /// occurred.
+    /// </summary>
     [Fact]
-    public async Task Three_silos_keep_their_promises_while_they_are_killed_stopped_and_run_out_of_disk()
+    public async Task Three_silos_keep_their_guarantees_under_kills_stops_and_full_disks()
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");

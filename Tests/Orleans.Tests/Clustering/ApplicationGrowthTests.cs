@@ -8,7 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class ApplicationGrowthTests
 {
     [Fact]
-    public async Task One_silo_grows_to_three_replicas_of_everything_and_can_then_be_lost()
+    public async Task A_cluster_grows_from_one_silo_to_three_replicas_and_survives_losing_the_first_silo()
     {
         await using var silos = new ApplicationSilos();
         int[] seeds = ReservedPorts.Next(3);
@@ -25,7 +25,7 @@ public sealed class ApplicationGrowthTests
         await silos.StopAsync(first);
         await others[0].ReachAsync(HealthStatus.Degraded);
 
-        // The last one stops without a majority of the seeds.
+        // The last silo has to stop while most seeds are already down.
         foreach (IHost silo in others) await silos.StopAsync(silo);
         seeds = ReservedPorts.Next(3);
         Task<IHost> connecting = silos.ConnectAsync(seeds);
@@ -38,7 +38,10 @@ public sealed class ApplicationGrowthTests
         await CheckLastWriteAsync(silos, busy: others[host], idle: others[1 - host]);
     }
 
-    /// <summary>Two silos stop together. A grain on one writes after the other has no grains left.</summary>
+    /// <summary>
+    /// Stops two silos together. A grain on the busy silo writes its state after the idle silo has deactivated all its
+    /// grains.
+    /// </summary>
     private static async Task CheckLastWriteAsync(ApplicationSilos silos, IHost busy, IHost idle)
     {
         Task idleStop = Task.CompletedTask, idleIsDone = idle.Get<Departures>().GrainsGone;

@@ -33,7 +33,7 @@ public sealed class ApplicationOptionsTests
     }
 
     [Fact]
-    public void All_problems_are_reported_at_once_and_a_misspelt_key_is_one()
+    public void All_problems_are_reported_at_once_including_a_misspelt_key()
     {
         using IHost host = Build(silo => silo.UseOrleansRaft(options => options.Replicas = 0), "Seed=a");
         Assert.Matches("^OrleansRaft:Seed is not a setting.*OrleansRaft:Replicas is '0'",
@@ -67,7 +67,7 @@ public sealed class ApplicationOptionsTests
     [InlineData("alias:11111", "another port than SiloPort")]
     [InlineData("own.east,own.west", "a list that names this silo once")]
     [InlineData("both", "a list of single machines")]
-    public void A_list_that_leaves_the_seed_in_doubt_is_refused(string seeds, string rule) =>
+    public void An_ambiguous_seed_list_is_refused(string seeds, string rule) =>
         Assert.Contains(rule, Assert.Throws<OrleansConfigurationException>(() => Place(seeds, null)).Message);
 
     private static SeedSettings? Place(string seeds, int? seedPort)

@@ -34,7 +34,7 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_data_directory_keeps_its_name_and_outlives_its_seed_but_never_gets_a_second_store()
+    public async Task A_data_directory_keeps_its_name_survives_losing_its_seed_data_and_never_gets_a_second_store()
     {
         IHost silo = await _silos.StartAsync("a", options => options.Name = "first");
         await silo.Draft().Type("kept");
@@ -91,7 +91,8 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
         Assert.Single(await first.Get<IGrainFactory>().GetGrain<IManagementGrain>(0).GetRuntimeStatistics([slow]));
         await _silos.StopAsync(second);
 
-        // With a lifetime of the application's own, the silo has its address before it can read the table.
+        // If the application has its own host lifetime, the silo's address is fixed before the silo can read the
+        // membership table.
         await RefusedAsync("Start this silo again", StartAsync("service", UseOwnLifetime));
         IHost service = await StartAsync("service", UseOwnLifetime);
         Assert.True(service.Get<ILocalSiloDetails>().SiloAddress.IsSuccessorOf(slow));
@@ -109,7 +110,7 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Grain_storage_alone_brings_the_store_to_another_kind_of_clustering()
+    public async Task Adding_only_grain_storage_runs_the_store_with_another_clustering_provider()
     {
         int primary = ReservedPorts.Next();
         IHost first = await StartAsync("a", primary);

@@ -17,7 +17,7 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
     public string DirectoryOf(string folder) => Path.Combine(_directory, folder);
 
     /// <summary>Starts a silo on ports that no silo had before.</summary>
-    /// <param name="parts">What the silo uses. Default: everything.</param>
+    /// <param name="parts">The features that the silo uses. By default it uses all of them.</param>
     public Task<IHost> StartAsync(string folder, Action<OrleansRaftSiloOptions>? configure = null,
         Action<ISiloBuilder>? parts = null) => StartAsync(new HostBuilder().UseOrleans(silo =>
     {
@@ -39,14 +39,14 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
         silo.Configure<ClusterMembershipOptions>(membership => membership.NumMissedProbesLimit = 100);
         silo.Configure<SiloMessagingOptions>(messages =>
             messages.WaitForMessageToBeQueuedForOutboundTime = TimeSpan.Zero);
-        // Orleans' own handler would end the process of all tests.
+        // Orleans' own handler would terminate the whole test process.
         silo.Services.AddSingleton<IFatalErrorHandler>(this).AddSingleton<DraftSaving>();
         if (parts is null) silo.UseOrleansRaft();
         else parts(silo);
         silo.Services.AddHostedService<DirectoryStopper>();
     }));
 
-    /// <summary>Starts a silo that has the name of its folder.</summary>
+    /// <summary>Starts a silo that is named after its folder.</summary>
     public Task<IHost> StartAsync(string name, int seedPort, int[] seeds) => StartAsync(name, options =>
         (options.Name, options.SeedPort, options.Seeds) = (name, seedPort, ReservedPorts.AsSeeds(seeds)));
 

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class LostSeedsTests
 {
     [Fact]
-    public async Task The_last_seed_goes_on_in_a_new_epoch_with_its_keys_and_grains_and_stays_there()
+    public async Task The_last_seed_continues_in_a_new_epoch_with_its_keys_and_grains_and_remembers_the_epoch()
     {
         await using var silos = new ApplicationSilos();
         int[] ports = ReservedPorts.Next(3);
@@ -17,7 +17,7 @@ public sealed class LostSeedsTests
             IHost before = await StartAsync(ports, epoch: null);
             await others;
             await before.Get<IKeyValueStore>().PutAsync("key", "kept");
-            // The directory now places this grain on a silo that the new table will never know.
+            // This registers the grain on a silo that the new epoch's membership table will never list.
             await before.Draft().GetSilo();
             await silos.StopAsync(before, isOrderly: false);
         }

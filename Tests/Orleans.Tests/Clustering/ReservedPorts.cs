@@ -1,6 +1,8 @@
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Ports that stay free while a test is not using them: the system does not hand them out by itself.</summary>
+/// <summary>
+/// Ports that stay free while a test is not using them, because the operating system never assigns them automatically.
+/// </summary>
 internal static class ReservedPorts
 {
     public static int Next() => FreePort();

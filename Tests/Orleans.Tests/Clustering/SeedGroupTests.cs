@@ -17,7 +17,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
     public async Task DisposeAsync() => await _seeds.DisposeAsync();
 
     [Fact]
-    public async Task A_majority_of_seeds_serves_also_at_new_addresses_and_a_minority_does_not()
+    public async Task A_majority_of_seeds_serves_even_at_new_addresses_and_a_minority_does_not()
     {
         SeedGroup[] seeds = await _seeds.StartAllAsync(_ports);
         KvClient store = _seeds.Connect(_ports);
@@ -28,14 +28,14 @@ public sealed class SeedGroupTests : IAsyncLifetime
         await RequireUnavailableAsync(seeds[2]);
         await seeds[2].DisposeAsync();
 
-        // Seed a missed the last write, and comes back where seed c was.
+        // Seed a missed the last write, and restarts at the former address of seed c.
         int[] moved = [_ports[2], .. ReservedPorts.Next(2)];
         await Task.WhenAll(_seeds.StartAsync("a", moved[0], moved), _seeds.StartAsync("b", moved[1], moved));
         Assert.Equal("two", await _seeds.Connect(moved).GetTextAsync("key"));
     }
 
     [Fact]
-    public async Task A_client_follows_while_most_seeds_are_replaced()
+    public async Task A_client_keeps_working_while_most_seeds_are_replaced()
     {
         SeedGroup[] seeds = await _seeds.StartAllAsync(_ports);
         SeedLinks links = _seeds.Link(_ports[0]);
@@ -88,7 +88,8 @@ public sealed class SeedGroupTests : IAsyncLifetime
     public async Task A_seed_of_another_cluster_is_refused()
     {
         await (await _seeds.StartAsync("b", _ports[1], _ports[1])).DisposeAsync();
-        // Seed b has run alone. It is up again before a is, and must not go on without having heard a.
+        // Seed b has formed a cluster of its own. It restarts before seed a, and must not finish starting until it has
+        // heard from seed a.
         await (await _seeds.StartAsync("a", _ports[0], _ports[0])).DisposeAsync();
         Task refused = RefusedAsync("formed separately", _seeds.Create("b", _ports[1], _ports[..2]));
         await _seeds.Connect(_ports[1]).GetTextAsync("key");
@@ -102,7 +103,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
     [InlineData("\u0001\u0001\0\0\0\0\0\0\0\u007f")] // A hello of 2 GiB.
     [InlineData("\u0001\u0001\0\0\0\0\u0002\0\0\0{}")] // A hello without content.
     [InlineData("\u0001\u0003\0\0\0\0\u0001\0\0\0\0")] // A request before the hello.
-    public async Task A_seed_closes_a_connection_that_breaks_the_protocol_and_serves_on(string bytes)
+    public async Task A_seed_closes_a_connection_that_breaks_the_protocol_and_keeps_serving(string bytes)
     {
         await _seeds.StartAsync("a", _ports[0], _ports[0]);
         using var stranger = new TcpClient();

@@ -17,7 +17,7 @@ public sealed class SeedProcessTests : IDisposable
         for (int silo = 0; silo < 3; silo++) StartCounter(silo);
         for (int silo = 0; silo < 3; silo++) await CallAsync(HttpMethod.Get, silo, "health");
         List<View> before = [];
-        // A call that failed may have counted, so the test goes by what was acknowledged.
+        // A failed call may still have incremented the counter, so the test relies on acknowledged values.
         await RaftTestCluster.WaitAsync("every silo has four grains", async () =>
         {
             int counter = before.Count;
@@ -33,7 +33,8 @@ public sealed class SeedProcessTests : IDisposable
         {
             View after = await ViewAsync(1, counter);
             Assert.Equal((before[counter].Value, true), (after.Value, after.HasReminder));
-            // If its registration were lost, a silo that has not called a grain yet would activate it a second time.
+            // If a grain's registration were lost, a silo that has not yet called the grain would activate it a second
+            // time.
             Assert.Equal(after, await ViewAsync(2, counter));
             if (before[counter].Silo != "silo-0") Assert.Equal(before[counter].Silo, after.Silo);
         }

@@ -65,7 +65,7 @@ public sealed class SeedTableTests(SeedTableTests.ThreeSeeds seeds) : IClassFixt
     }
 
     [Fact]
-    public async Task Of_writers_with_the_same_version_exactly_one_wins()
+    public async Task Exactly_one_of_several_writers_with_the_same_version_wins()
     {
         TableVersion first = (await _table.ReadAll()).Version.Next();
         Assert.Single(await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => _table.InsertRow(Entry(1), first))),

@@ -11,7 +11,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Starts silos as a platform does that waits for each one before it starts the next.</summary>
+/// <summary>Starts silos like a platform that waits for each silo before starting the next.</summary>
 public sealed class OrderedStartTests : IAsyncLifetime
 {
     private readonly ApplicationSilos _silos = new();
@@ -21,7 +21,9 @@ public sealed class OrderedStartTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _silos.DisposeAsync();
 
-    /// <param name="seeds">With one seed, it is the store that waits for the other silos.</param>
+    /// <param name="seeds">
+    /// With a single seed, the store rather than the seeds' group has to wait for the other silos.
+    /// </param>
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

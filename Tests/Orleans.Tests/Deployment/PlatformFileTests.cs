@@ -10,10 +10,12 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Checks deploy/kubernetes and deploy/systemd. Tests/image runs their commands.</summary>
 public sealed class PlatformFileTests
 {
-    /// <summary>A copy that is unpacked elsewhere finds neither its libraries nor the system's units.</summary>
+    /// <summary>
+    /// The installed program. A copy unpacked elsewhere would find neither its libraries nor the system's units.
+    /// </summary>
     private const string Analyzer = "/usr/bin/systemd-analyze";
 
-    /// <summary>How long a silo with the default of --stop-within may take to end.</summary>
+    /// <summary>How long a silo may take to exit if --stop-within has its default value.</summary>
     private static readonly TimeSpan s_stop = TimeSpan.FromSeconds(5) + SiloRun.StopLimit;
 
     private static V1StatefulSet Silos => Load<V1StatefulSet>("statefulset.yaml").Single();
@@ -63,7 +65,7 @@ public sealed class PlatformFileTests
         using var verify = ProgramProcess.Start(
             new ProcessStartInfo(Analyzer, ["verify", PathOf("systemd/orleans-raft.service")]));
         (int code, string output, string errors) = await verify.EndAsync();
-        // It may also warn of other units of this machine.
+        // The analyzer may also warn about other units on this machine.
         Assert.True(code == 0 && !(output + errors).Contains("orleans-raft.service"), output + errors);
     }
 

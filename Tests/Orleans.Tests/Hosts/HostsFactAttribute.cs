@@ -2,8 +2,10 @@ using Orleans.Raft.PostgreSql;
 
 namespace Orleans.Raft.Hosts.Tests;
 
-/// <summary>A test that needs several simulated hosts. Where they are not possible, it is skipped with the
-/// reason.</summary>
+/// <summary>
+/// A test that needs several simulated hosts. If this machine cannot simulate them, the test is skipped with the
+/// reason.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 public class HostsFactAttribute : FactAttribute
 {
@@ -11,7 +13,7 @@ public class HostsFactAttribute : FactAttribute
 
     public HostsFactAttribute()
     {
-        if (s_obstacle.Value is { } obstacle) Skip = $"Hosts cannot be laid out on this machine: {obstacle}";
+        if (s_obstacle.Value is { } obstacle) Skip = $"Hosts cannot be simulated on this machine: {obstacle}";
     }
 }
 

@@ -6,24 +6,28 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Hosts.Tests;
 
-/// <summary>Each run goes on until a whole history was checked and every kind of cut has happened.</summary>
+/// <summary>
+/// Each run continues until a complete history has been checked and every kind of network cut has occurred.
+/// </summary>
 public sealed class HostsRunTests(ITestOutputHelper output)
 {
     [HostsFact]
-    public Task Three_hosts_keep_their_promises_while_one_is_cut_off_in_either_direction_or_both() =>
+    public Task Three_hosts_keep_their_guarantees_while_one_is_cut_off_in_either_direction_or_both() =>
         RunAsync(new HostsOptions(3, IsIPv6: true, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: false), "alone", "peers",
             "deaf");
 
-    /// <summary>If there is a PostgreSQL server, the silos find each other by a database on one more host. The two
-    /// hosts cannot reach that one either.</summary>
+    /// <summary>
+    /// If a PostgreSQL server is available, the silos find each other through a database on an additional host. The two
+    /// hosts that are cut off cannot reach the database either.
+    /// </summary>
     [HostsFact]
-    public Task Five_hosts_keep_their_promises_while_two_are_cut_off() =>
+    public Task Five_hosts_keep_their_guarantees_while_two_are_cut_off() =>
         RunAsync(new HostsOptions(5, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: false,
             PostgresServer.IsAvailable(out _) ? DatabaseUse.Clustering : DatabaseUse.None), "split");
 
     /// <summary>In one cut the host still reaches the database of its slot, and in the other it does not.</summary>
     [PostgresHostsFact]
-    public Task Slots_of_a_host_that_is_cut_off_continue_on_others_which_keep_their_promises() =>
+    public Task Slots_of_a_host_that_is_cut_off_continue_on_other_hosts_and_keep_their_guarantees() =>
         RunAsync(new HostsOptions(3, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: true,
             DatabaseUse.Slots), "alone", "peers");
 

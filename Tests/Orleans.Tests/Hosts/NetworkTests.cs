@@ -35,8 +35,10 @@ public sealed class NetworkTests
         }
     }
 
-    /// <summary>Without the hardware address of the other host, the system would report after three seconds that it
-    /// cannot be reached.</summary>
+    /// <summary>
+    /// If the sender could not resolve the other host's hardware address, the operating system would report the host as
+    /// unreachable after three seconds.
+    /// </summary>
     [HostsFact]
     public void A_cut_tells_the_sender_nothing_however_long_it_lasts()
     {
@@ -92,7 +94,7 @@ public sealed class NetworkTests
     [HostsFact]
     public async Task Leftovers_of_a_killed_run_are_removed_even_if_two_runs_start_at_once()
     {
-        // No process has a number as high as this.
+        // No process id is this high.
         const string Left = "raft-2147483647.1-";
         for (int host = 1; host <= 20; host++) Tool.Run("ip", "", "netns", "add", $"{Left}{host}");
         HostNetwork[] networks = await Task.WhenAll(Task.Run(() => Create(TimeSpan.Zero)),

@@ -54,9 +54,9 @@ public sealed class PackageFeed : IAsyncLifetime
             WorkingDirectory = Folder,
             Environment =
             {
-                // The compiler is several times slower if it may not optimize its hot code.
+                // The compiler is several times slower if it is not allowed to optimize its hot code.
                 ["DOTNET_TC_CallCounting"] = "1",
-                // An installed tool looks for the runtime in the system's folders, and here.
+                // An installed tool looks for the runtime in the system's folders and in DOTNET_ROOT.
                 ["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../..")),
             },
         });
@@ -99,9 +99,9 @@ public sealed class PackageFeed : IAsyncLifetime
         IEnumerable<string> projects = Directory.GetFiles(Applications, "*.csproj", SearchOption.AllDirectories)
             .Select(project => $"<Project Path=\"{Path.GetRelativePath(Applications, project)}\" />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
-        // The machine's cache is read for other packages, and not written.
+        // Third-party packages are read from the machine's cache, but nothing is written to it.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
-        // ./test keeps its compiler running, and ends it later. No other run may leave one behind.
+        // ./test runs a compiler server and stops it afterwards. Other runs must not leave a server running.
         bool hasCompiler = Environment.GetEnvironmentVariable("SharedCompilationId") is not null;
         await RunAsync("dotnet", "build", solution, "-m:1", $"-p:UseSharedCompilation={hasCompiler}", "-p:NuGetAudit=false",
             "-p:TreatWarningsAsErrors=true", "-p:RunAnalyzers=false", $"-p:RestoreAdditionalProjectSources={Packages}",

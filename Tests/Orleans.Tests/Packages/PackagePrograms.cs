@@ -26,7 +26,10 @@ internal static class PackagePrograms
         }
         """;
 
-    /// <summary>Only built: the template names a version of the host that our packages must not exceed.</summary>
+    /// <summary>
+    /// This program is built but never run. Its template references a version of the hosting package, and our packages
+    /// must not require a newer one.
+    /// </summary>
     public const string WorkerSilo = """
         var builder = Host.CreateApplicationBuilder(args);
         builder.UseOrleans(silo => silo.UseOrleansRaft());

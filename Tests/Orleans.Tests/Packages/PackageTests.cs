@@ -31,7 +31,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             Assert.Equal("MIT", metadata["license"].Single().Value);
             Assert.Equal(PackageFeed.RepositoryUrl, metadata["repository"].Single().Attribute("url")?.Value);
             using ZipArchive package = ZipFile.OpenRead(file);
-            // The tool's main package has no code if there are packages for platforms.
+            // The tool's main package has no code if there are platform-specific packages.
             if (package.Entries.All(entry => Path.GetExtension(entry.Name) != ".dll")) return;
             using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(file, "snupkg"));
             Assert.Contains(symbols.Entries, entry => Path.GetExtension(entry.Name) == ".pdb");
@@ -57,7 +57,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
-    public async Task A_silo_of_one_line_counts_on_after_a_kill_and_serves_the_client_and_the_tool()
+    public async Task A_one_line_silo_keeps_its_count_after_a_kill_and_serves_the_client_and_the_tool()
     {
         using (ProgramProcess first = StartSilo())
         {
@@ -94,7 +94,9 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
     }
 
-    /// <summary>A pack that also builds adds the tool's packages for platforms. They are left out here.</summary>
+    /// <summary>
+    /// When dotnet pack also builds, it adds the tool's platform-specific packages. This list omits them.
+    /// </summary>
     private IEnumerable<string> PackageFiles() => Directory.GetFiles(feed.Packages, "*.nupkg").Where(file =>
         MetadataOf(file)["packageType"].All(type => type.Attribute("name")!.Value != "DotnetToolRidPackage"));
 

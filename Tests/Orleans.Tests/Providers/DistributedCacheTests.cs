@@ -94,7 +94,7 @@ public sealed class DistributedCacheTests(ProviderCluster cluster)
             .GetOrCreateAsync(_key, _ => ValueTask.FromResult("computed")));
     }
 
-    /// <summary>Leaves the entry ten minutes to live, as if time had passed.</summary>
+    /// <summary>Sets the entry's remaining lifetime to ten minutes, as if time had passed.</summary>
     private async Task AgeAsync() =>
         await cluster.Store.PutAsync(Row, (await cluster.Store.ReadAsync(Row))!.Value, TimeSpan.FromMinutes(10));
 

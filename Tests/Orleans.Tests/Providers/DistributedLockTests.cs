@@ -61,7 +61,7 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task A_holder_renews_its_lock_also_after_a_failed_renewal()
+    public async Task A_holder_keeps_renewing_its_lock_after_a_failed_renewal()
     {
         _store.Before = call => call == 2 ? throw new UnavailableException("down") : Task.CompletedTask;
         await using RaftLockHandle held = await Locks(_store, leaseSeconds: 20).CreateLock(_name).AcquireAsync();

@@ -32,7 +32,7 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task A_late_removal_spares_the_successor()
+    public async Task A_late_removal_does_not_remove_the_newer_registration()
     {
         (GrainAddress old, GrainAddress next) = (Address(_grain, Gone(1)), Address(_grain, Gone(1)));
         await Registry.Register(old);

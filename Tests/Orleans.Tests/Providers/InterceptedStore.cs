@@ -2,12 +2,16 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>A real store, with hooks that let a test fail or overtake single calls.</summary>
+/// <summary>
+/// A real store, with hooks that let a test fail individual calls or run other work just before them.
+/// </summary>
 internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
 {
     private int _calls;
 
-    /// <summary>Runs before a read, transaction or compare-and-set, and gets its number, counted from 1.</summary>
+    /// <summary>
+    /// Runs before a read, transaction or compare-and-set, and receives the number of that call, counted from 1.
+    /// </summary>
     public Func<int, Task> Before { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>The number of a write that is applied, but whose answer is lost.</summary>
@@ -63,7 +67,7 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
         store.BatchAsync(operations, cancellationToken);
 
-    /// <summary>Small values, so that a few kilobytes make several chunks.</summary>
+    /// <summary>Reports a small value limit, so that a few kilobytes make several chunks.</summary>
     public ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken) =>
         new(new StoreLimits { MaxValueBytes = 1000 });
 

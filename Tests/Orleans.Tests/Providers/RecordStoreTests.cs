@@ -4,7 +4,7 @@ using static Orleans.Raft.Orleans.Tests.ProviderCluster;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Values in chunks: atomic and without leftovers, whichever step fails.</summary>
+/// <summary>Tests that chunked values are written atomically and leave no stray chunks, whichever step fails.</summary>
 [Collection(nameof(ProviderCluster))]
 public sealed class RecordStoreTests(ProviderCluster cluster)
 {
@@ -64,7 +64,7 @@ public sealed class RecordStoreTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task A_sweep_spares_a_running_upload()
+    public async Task A_sweep_keeps_the_chunks_of_a_running_upload()
     {
         var sweeping = new ChunkStore(new InterceptedStore(cluster.Store));
         await Overtaken(5, () => sweeping.SweepAsync(default)).WriteAsync(_key, _large, default, default);
@@ -73,7 +73,7 @@ public sealed class RecordStoreTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task A_reader_that_a_writer_overtakes_gets_the_whole_new_value()
+    public async Task A_reader_gets_the_whole_new_value_if_it_is_overwritten_during_the_read()
     {
         RecordVersion version = (await _records.WriteAsync(_key, RandomBytes(2500), default, default)).Version;
         Assert.Equal(_large, await ReadAsync(Overtaken(3, () => _records.WriteAsync(_key, _large, version, default))));

@@ -44,7 +44,7 @@ public sealed class ReminderTableTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task Clearing_one_service_spares_the_others()
+    public async Task Clearing_one_service_does_not_affect_the_others()
     {
         GrainId grain = NewGrain();
         foreach (string service in new[] { "shop", "shop/2" }) await Table(service).UpsertRow(Reminder(grain, "r"));

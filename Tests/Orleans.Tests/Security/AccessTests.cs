@@ -7,7 +7,7 @@ using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>What clients with different tokens and certificates may call.</summary>
+/// <summary>Tests which calls are allowed for clients with different tokens and certificates.</summary>
 [Collection(nameof(SecuredCluster))]
 public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
 {

@@ -10,7 +10,7 @@ using Orleans.Serialization.Session;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>The ids that the guard accepts on a connection in memory.</summary>
+/// <summary>Tests which ids the guard accepts, using an in-memory connection.</summary>
 [Collection(nameof(SecuredCluster))]
 public sealed class CallGuardTests(SecuredCluster cluster)
 {
@@ -24,7 +24,7 @@ public sealed class CallGuardTests(SecuredCluster cluster)
     [InlineData(Client, "sys.client/hosted-silo", "another sender")]
     [InlineData(Client, "echo/0123456789abcdef0123456789abcdef", "another sender")]
     [InlineData("sys.client/hosted-silo", "sys.client/hosted-silo", "external client")]
-    public async Task A_client_speaks_only_under_its_own_random_id(string client, string sender, string? refusal)
+    public async Task A_client_may_send_only_under_its_own_random_id(string client, string sender, string? refusal)
     {
         byte[] sent = Encode(GrainId.Parse(client), GrainId.Parse(sender));
         var log = new LoggedLines();

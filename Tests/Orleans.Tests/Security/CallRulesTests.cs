@@ -27,7 +27,9 @@ public sealed class CallRulesTests
             .Where(method => !CallRules.IsData(typeof(IKvGrain), method)));
     }
 
-    /// <summary>Orleans wraps such a call in one of IAsyncEnumerableGrainExtension, which the rules allow.</summary>
+    /// <summary>
+    /// Orleans wraps a call to such a method in a call to IAsyncEnumerableGrainExtension, which the access rules allow.
+    /// </summary>
     [Fact]
     public void No_method_of_the_store_returns_an_asynchronous_sequence() =>
         Assert.DoesNotContain(StoreMethods, method => method.ReturnType.Name == typeof(IAsyncEnumerable<>).Name);

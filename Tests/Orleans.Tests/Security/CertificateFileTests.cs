@@ -52,7 +52,7 @@ public sealed class CertificateFileTests : IDisposable
     }
 
     [Fact]
-    public void The_old_pair_stays_until_both_new_files_are_whole()
+    public void The_old_certificate_and_key_stay_in_use_until_both_new_files_are_complete()
     {
         OrleansRaftTlsOptions used = _authority.Options("silo-1"), next = _authority.Options("silo-1", days: 200);
         var tls = new ClusterTls(used, isSilo: true);
@@ -102,7 +102,7 @@ public sealed class CertificateFileTests : IDisposable
     [Theory]
     [InlineData(3, 1)]
     [InlineData(50, 0)]
-    public void A_certificate_near_its_end_is_logged_but_not_at_every_look(int days, int warnings)
+    public void A_certificate_close_to_expiry_is_logged_but_not_at_every_check(int days, int warnings)
     {
         var tls = new ClusterTls(_authority.Options("silo-1", days), isSilo: true);
         RequireEnd(tls, days);

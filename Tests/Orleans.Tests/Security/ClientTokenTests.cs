@@ -8,7 +8,7 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>To whom a client sends its token.</summary>
+/// <summary>Tests which peers a client sends its token to.</summary>
 public sealed class ClientTokenTests
 {
     private const string Token = SecuredCluster.AdminToken;

@@ -9,7 +9,7 @@ using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Which certificates each port of a silo accepts, and which one it shows.</summary>
+/// <summary>Tests which certificates each port of a silo accepts, and which certificate it presents.</summary>
 [Collection(nameof(SecuredCluster))]
 public sealed class TlsPortTests(SecuredCluster cluster)
 {
@@ -54,7 +54,7 @@ public sealed class TlsPortTests(SecuredCluster cluster)
         picky.TlsSiloNames = "silo-1";
         Assert.Contains("is not a silo's", (await Assert.ThrowsAsync<AuthenticationException>(() =>
             OpenAsync(cluster.Seeds[0], Begin(picky)))).Message);
-        // The client's own certificate is good, or the silo might refuse first.
+        // The client's own certificate is valid. Otherwise the silo might refuse the connection before the client does.
         await Assert.ThrowsAsync<ConnectionFailedException>(() =>
             cluster.ConnectAsync(tls => cluster.Authority.Equip(tls, "shop").TlsCa = other.Ca));
         await cluster.Log.WaitForAsync("No connection", "'silo-0", "is not trusted");
@@ -75,7 +75,7 @@ public sealed class TlsPortTests(SecuredCluster cluster)
     }
 
     [Fact]
-    public async Task A_running_silo_shows_a_new_certificate_on_every_port_and_reports_its_end()
+    public async Task A_running_silo_presents_a_new_certificate_on_every_port_and_reports_its_expiry()
     {
         OrleansRaftTlsOptions used = cluster.Silos[0].Get<IOptions<OrleansRaftSiloSecurityOptions>>().Value;
         OrleansRaftTlsOptions next = cluster.Authority.Options("silo-0", days: 200);
