@@ -47,7 +47,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The session was asked to stop while it waited for a line. All commands before are complete.
+            // The session was asked to stop while it waited for a line. All earlier commands have completed.
         }
         catch (OutputFailedException exception)
         {
@@ -68,8 +68,10 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         return await new InteractiveLoop(runner, lines, _options).RunAsync(cancellationToken);
     }
 
-    /// <summary>Runs one command given as the program's arguments: each is one word, with the escapes of a bare
-    /// word.</summary>
+    /// <summary>
+    /// Runs one command given as the program's arguments. Each argument is one word, and its escapes are interpreted as
+    /// in an unquoted word.
+    /// </summary>
     /// <param name="output">Null for standard output, with colours and progress if it is a terminal.</param>
     /// <returns>The exit code: 0, or 1 if the command failed.</returns>
     public async Task<int> ExecuteAsync(

@@ -47,7 +47,7 @@ internal sealed class BackupCommand : ShellCommand
         }
         catch (Exception failure) when (isPiped && failure is not OutputFailedException)
         {
-            // The usual error line goes into the pipe, where nobody sees it.
+            // Also log the error: the usual error line goes into the backup's pipe, where the user cannot see it.
             (string code, string message) = ErrorText.Describe(failure);
             await context.Options.Log.WriteLineAsync($"ERR {code}: {Name}: {message}");
             throw;
@@ -88,7 +88,7 @@ internal sealed class BackupCommand : ShellCommand
                 + "the limit; name an earlier one, or take a full backup");
     }
 
-    /// <param name="path">Null for the shell's output.</param>
+    /// <param name="path">The file to write, or null to write to the shell's output.</param>
     private static async Task<long> WriteAsync(
         ShellContext context, string? path, BackupFile? since, IProgressSink progress, CancellationToken token)
     {
@@ -109,7 +109,8 @@ internal sealed class BackupCommand : ShellCommand
                 if (target is not null) await target.CompleteAsync(keepsMode: false);
                 return count;
             }
-            // A group loses its image if it is merged away. Only a file can be written again from its start.
+            // Merging a group into another discards the state that it kept for this backup, so the backup must start
+            // over. That is possible with a file, but not with a pipe.
             catch (UnavailableException) when (target is { Stream.CanSeek: true } && attempt < MostAttempts)
             {
                 await context.Options.Log.WriteLineAsync("Note: a group could not be read to its end; starting again.");

@@ -14,8 +14,8 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
     /// <summary>Divides all arguments of a command into clauses.</summary>
     /// <param name="verbs">The verbs that the command accepts, at least two.</param>
     /// <param name="example">A valid command, for messages.</param>
-    /// <exception cref="ShellException">Another word stands where a verb must stand, or the last clause lacks a
-    /// word.</exception>
+    /// <exception cref="ShellException">A clause does not start with an accepted verb, or the last clause is
+    /// incomplete.</exception>
     public static IEnumerable<Clause> ReadAll(CommandArguments arguments, string[] verbs, string example)
     {
         int index = 0;

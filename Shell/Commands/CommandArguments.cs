@@ -14,7 +14,7 @@ internal readonly record struct OptionSpec(string Name, bool TakesValue)
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
 }
 
-/// <summary>The words after a command's name, divided into options and other words.</summary>
+/// <summary>The words after a command's name, divided into options and positional arguments.</summary>
 internal sealed class CommandArguments
 {
     private readonly List<Word> _words = [];
@@ -85,7 +85,7 @@ internal sealed class CommandArguments
             "BadOption", $"--{option} is a whole number from {min} to {max}, not {word.Quoted}; correct it");
     }
 
-    /// <summary>Seconds, with a fraction or without.</summary>
+    /// <summary>Parses an option as a number of seconds, which may be fractional.</summary>
     public TimeSpan Seconds(string option, double min, double max, double absent)
     {
         if (!_options.TryGetValue(option, out Word word)) return TimeSpan.FromSeconds(absent);

@@ -12,7 +12,7 @@ internal sealed class CommandRunner(ShellContext context)
     /// <summary>Runs one command and flushes its output.</summary>
     /// <param name="where">Names the line in error messages; null if there is only one line.</param>
     /// <param name="split">Returns the words of the command. If it throws, the command has failed.</param>
-    /// <exception cref="OutputFailedException">Nobody reads the output any more.</exception>
+    /// <exception cref="OutputFailedException">The output can no longer be written.</exception>
     public async Task RunAsync(string? where, Func<IReadOnlyList<Word>> split, CancellationToken cancellationToken)
     {
         ShellCommand? command = null;

@@ -5,7 +5,7 @@ internal abstract class ShellCommand
 {
     public abstract string Name { get; }
 
-    /// <summary>The command with its words, as in <c>get K [--raw]</c>.</summary>
+    /// <summary>The command's syntax, as in <c>get K [--raw]</c>.</summary>
     public abstract string Usage { get; }
 
     /// <summary>What the command does, in one line.</summary>
@@ -16,7 +16,7 @@ internal abstract class ShellCommand
 
     public virtual IReadOnlyList<OptionSpec> Options => [];
 
-    /// <summary>The words that the first argument can be; empty if it can be any word.</summary>
+    /// <summary>The allowed values of the first argument; empty if any value is allowed.</summary>
     public virtual IReadOnlyList<string> Verbs => [];
 
     /// <summary>How many arguments the command takes, without options. Both numbers are inclusive.</summary>

@@ -19,7 +19,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public bool ExitRequested { get; set; }
 
     /// <summary>Returns the rest of standard input, as streams to read one after the other. Null if standard input is
-    /// the keyboard on which the commands are typed.</summary>
+    /// the terminal on which the commands are typed.</summary>
     public Func<Stream[]>? TakeInput { get; init; }
 
     /// <exception cref="ShellException">The shell cannot stop or isolate nodes of this host.</exception>
@@ -50,7 +50,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public async Task<AdministrationAnswer> AskAsync(
         AdministrationRequest request, CancellationToken cancellationToken)
     {
-        // The attempt ends by its deadline, but a user who presses Ctrl-C does not have to wait for that.
+        // WaitAsync returns on Ctrl-C immediately, even if the request runs on until its deadline.
         AdministrationAnswer answer =
             await Administration.AdministerAsync(request, cancellationToken).WaitAsync(cancellationToken);
         return answer.Status != AdministrationStatus.Refused

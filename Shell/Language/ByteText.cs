@@ -18,7 +18,7 @@ public static class ByteText
     private static readonly SearchValues<byte> s_unescapedNoBlanks = SearchValues.Create(
         [.. Enumerable.Range(0x21, 0x5e).Select(value => (byte)value).Where(value => value != '\\')]);
 
-    /// <summary>The printed form.</summary>
+    /// <summary>Converts bytes to escaped, printable text.</summary>
     /// <param name="escapeBlanks">Also escapes white space, so that the result has none.</param>
     public static string Escape(ReadOnlySpan<byte> bytes, bool escapeBlanks = false)
     {
@@ -27,7 +27,7 @@ public static class ByteText
         return Encoding.UTF8.GetString(output.WrittenSpan);
     }
 
-    /// <summary>Appends the printed form, in UTF-8.</summary>
+    /// <summary>Appends the escaped text as UTF-8.</summary>
     public static void Append(IBufferWriter<byte> output, ReadOnlySpan<byte> bytes, bool escapeBlanks = false)
     {
         SearchValues<byte> unescaped = escapeBlanks ? s_unescapedNoBlanks : s_unescaped;
@@ -48,7 +48,7 @@ public static class ByteText
         }
     }
 
-    /// <summary>Reads the printed form. Quotes and blanks are ordinary characters.</summary>
+    /// <summary>Converts escaped text back to bytes. Quotes and blanks are ordinary characters.</summary>
     /// <param name="destination">At least as long as <paramref name="text"/>.</param>
     /// <param name="errorOffset">Where the bad escape begins, if false is returned.</param>
     public static bool TryUnescape(

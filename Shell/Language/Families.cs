@@ -6,7 +6,7 @@ namespace Orleans.Raft.Shell;
 /// <summary>The names of the column families.</summary>
 internal static class Families
 {
-    /// <summary>In the order in which they are exported.</summary>
+    /// <summary>All column families, in export order.</summary>
     public static readonly IReadOnlyList<ColumnFamily> All =
         [ColumnFamily.Default, ColumnFamily.Lock, ColumnFamily.Write];
 

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Shell;
 internal ref struct Lexer
 {
     private readonly ReadOnlySpan<byte> _line;
-    private readonly byte[] _bytes; // All words, one after the other. No word is longer than its source.
+    private readonly byte[] _bytes; // The unescaped words, concatenated. Unescaping never makes a word longer.
     private int _at;
     private int _used;
 
@@ -20,7 +20,7 @@ internal ref struct Lexer
     }
 
     /// <summary>The words of a line; none if it is blank or a comment.</summary>
-    /// <exception cref="ShellException">Code <c>Syntax</c>: an open quote or a bad escape.</exception>
+    /// <exception cref="ShellException">Code <c>Syntax</c>: an unclosed quote or a bad escape.</exception>
     public static List<Word> Split(ReadOnlySpan<byte> line)
     {
         if (line.EndsWith("\r"u8)) line = line[..^1];
@@ -34,7 +34,7 @@ internal ref struct Lexer
         return words;
     }
 
-    /// <summary>Makes a word of a program argument. Escapes have their meaning; quotes and blanks are ordinary
+    /// <summary>Converts a program argument to a word. Escapes are interpreted; quotes and blanks are ordinary
     /// characters.</summary>
     /// <exception cref="ShellException">Code <c>Syntax</c>: a bad escape.</exception>
     public static Word FromArgument(string argument)

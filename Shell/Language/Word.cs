@@ -5,7 +5,7 @@ namespace Orleans.Raft.Shell;
 /// <summary>One word of a command.</summary>
 /// <param name="IsPlain">Whether the word was typed without quotes and escapes. Only such a word can be an option or
 /// <c>(nil)</c>.</param>
-/// <param name="Column">Where it begins, in characters, from 1.</param>
+/// <param name="Column">The 1-based character position at which the word begins.</param>
 internal readonly record struct Word(ReadOnlyMemory<byte> Bytes, bool IsPlain, int Column)
 {
     private static readonly UTF8Encoding s_strict =
@@ -28,7 +28,7 @@ internal readonly record struct Word(ReadOnlyMemory<byte> Bytes, bool IsPlain, i
 
     public bool Equals(ReadOnlySpan<byte> text) => Bytes.Span.SequenceEqual(text);
 
-    /// <summary>The word as text; an error if it is not UTF-8.</summary>
+    /// <summary>Decodes the word as text. Throws if it is not UTF-8.</summary>
     public string ToText(string what)
     {
         try

@@ -41,8 +41,7 @@ public sealed class LatencyHistogram
         MaxNanoseconds = Math.Max(MaxNanoseconds, other.MaxNanoseconds);
     }
 
-    /// <summary>The duration that this share of all recorded durations does not exceed; 0 if none was
-    /// recorded.</summary>
+    /// <summary>Returns a quantile of the recorded durations, or 0 if none was recorded.</summary>
     /// <param name="share">0 to 1; 0.99 is the 99th percentile.</param>
     public long QuantileNanoseconds(double share)
     {

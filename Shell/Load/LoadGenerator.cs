@@ -10,7 +10,7 @@ public static class LoadGenerator
     private const int TalliesMax = 16;
     private static readonly TimeSpan s_pauseAfterError = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Runs operations that are all counted together.</summary>
+    /// <summary>Runs operations and counts them all in a single class.</summary>
     /// <inheritdoc cref="RunAsync(LoadOptions, Func{int, long, ValueTask{int}}, CancellationToken)"/>
     public static Task<LoadResult> RunAsync(
         LoadOptions options, Func<int, long, ValueTask> operation, CancellationToken cancellationToken = default)
@@ -24,11 +24,11 @@ public static class LoadGenerator
     }
 
     /// <summary>Runs operations until the time is over and the last ones have ended.</summary>
-    /// <param name="operation">Gets the number of the client and of its operation, both from 0. It returns the class
-    /// under which the operation is counted. An exception counts as an error, and the client goes on after 10
+    /// <param name="operation">Receives the zero-based client number and operation number. It returns the class
+    /// under which the operation is counted. An exception counts as an error, and the client continues after 10
     /// ms.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
-    /// <exception cref="OperationCanceledException">Cancelled; what was measured is lost.</exception>
+    /// <exception cref="OperationCanceledException">Cancelled; the measurements are discarded.</exception>
     public static async Task<LoadResult> RunAsync(
         LoadOptions options, Func<int, long, ValueTask<int>> operation, CancellationToken cancellationToken = default)
     {
@@ -84,7 +84,7 @@ public static class LoadGenerator
             }
             if (synchronousRun < SynchronousRunMax) continue;
             synchronousRun = 0;
-            await Task.Yield(); // Otherwise operations that never wait would block the other clients.
+            await Task.Yield(); // Otherwise operations that complete synchronously would starve the other clients.
         }
     }
 
@@ -101,10 +101,10 @@ public static class LoadGenerator
             tallies.FirstOrDefault(tally => tally.FirstError is not null)?.FirstError);
     }
 
-    /// <summary>The measured time, in the time provider's timestamps.</summary>
+    /// <summary>The measurement interval, in the time provider's timestamps.</summary>
     private sealed record Window(TimeProvider Time, long Start, long End, double NanosecondsPerTimestamp);
 
-    /// <summary>The counts of some of the clients. Many clients share a few tallies, so that these stay in the
+    /// <summary>Counters shared by several clients. There are only a few tallies, so that they stay in the
     /// processor's cache.</summary>
     private sealed class Tally(int classes)
     {

@@ -17,7 +17,7 @@ public sealed class LoadKeys(int count, ulong seed)
 
     public int Count { get; } = count;
 
-    /// <summary>The key of a number from 0 to <see cref="Count"/>, exclusive.</summary>
+    /// <summary>Returns the key with the given number, which ranges from 0 to <see cref="Count"/>, exclusive.</summary>
     public static byte[] Key(int number)
     {
         byte[] key = new byte[KeyBytes];

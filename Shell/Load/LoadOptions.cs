@@ -19,7 +19,7 @@ public sealed record LoadOptions
 
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
-    /// <summary>Every problem, each as one sentence; empty if there is none.</summary>
+    /// <summary>Returns one sentence per invalid setting; empty if all settings are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

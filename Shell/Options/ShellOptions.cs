@@ -20,11 +20,11 @@ public sealed class ShellOptions
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Receives diagnostics and the details of failures, apart from the commands' output. Default standard error.
+    /// Receives diagnostics and the details of failures, separately from the commands' output. Default standard error.
     /// </summary>
     public TextWriter Log { get; init; } = Console.Error;
 
-    /// <summary>Every problem, each as one sentence; empty if there is none.</summary>
+    /// <summary>Returns one sentence per invalid setting; empty if all settings are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -55,7 +55,7 @@ internal sealed class PlainOutput(Stream stream) : ShellOutput
     {
         public void Report(double? fraction, string text)
         {
-            // Scripts read only results.
+            // Progress is not printed, because scripts expect only results.
         }
     }
 }

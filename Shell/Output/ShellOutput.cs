@@ -12,7 +12,7 @@ internal enum OutputStyle
     Bad,
 }
 
-/// <summary>Shows how far a long command is.</summary>
+/// <summary>Shows the progress of a long-running command.</summary>
 internal interface IProgressSink
 {
     /// <param name="fraction">0 to 1; null if it is not known.</param>
@@ -30,10 +30,10 @@ internal abstract class ShellOutput
 
     public void Line(string text) => EmitLine(OutputStyle.Normal, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Prints text from elsewhere as one line, with its control characters escaped.</summary>
+    /// <summary>Prints arbitrary text as one line, with its control characters escaped.</summary>
     public void Text(string text) => Line(OneLine(text));
 
-    /// <summary>Prints a value in a form that can be typed back.</summary>
+    /// <summary>Prints a value in a form that the shell accepts as input.</summary>
     public void Value(ReadOnlySpan<byte> value) => EmitLine(OutputStyle.Normal, EscapeValue(value));
 
     public void Row(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -65,18 +65,19 @@ internal abstract class ShellOutput
     /// <summary>Writes bytes unchanged, without a newline.</summary>
     public abstract void Raw(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Sends everything that was written to the reader of the output.</summary>
-    /// <exception cref="OutputFailedException">Nobody reads the output any more.</exception>
+    /// <summary>Flushes all buffered output.</summary>
+    /// <exception cref="OutputFailedException">The output can no longer be written.</exception>
     public abstract ValueTask FlushAsync();
 
-    /// <summary>Flushes if much was written since the last time. Called between the rows of a long result.</summary>
+    /// <summary>Flushes if enough output is buffered. Called between the rows of a long result.</summary>
     public abstract ValueTask FlushIfFullAsync();
 
     public abstract Task WithProgressAsync(string title, Func<IProgressSink, Task> work);
 
-    /// <summary>Shows the steps of something that takes long. On a terminal, each step replaces the one before on the
+    /// <summary>Shows the steps of a long-running operation. On a terminal, each step replaces the one before on the
     /// same line. Otherwise each step is a line of its own, which is flushed at once.</summary>
-    /// <param name="work">Gets a function that shows a step. Only one thread at a time may call it.</param>
+    /// <param name="work">Does the work, and receives a callback that shows a step. Only one thread at a time may
+    /// invoke the callback.</param>
     public abstract Task WithStepsAsync(string title, Func<Action<string>, Task> work);
 
     protected abstract void Emit(OutputStyle style, ReadOnlySpan<byte> text);

@@ -5,7 +5,7 @@ using Spectre.Console.Rendering;
 namespace Orleans.Raft.Shell;
 
 /// <summary>Writes the same lines to a terminal, with colours and progress bars.</summary>
-/// <param name="rawStream">Gets bytes that are not text.</param>
+/// <param name="rawStream">Receives binary output.</param>
 internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : ShellOutput
 {
     private static readonly ProgressColumn[] s_columns =
@@ -42,8 +42,10 @@ internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : S
             _ => Style.Plain,
         }));
 
-    /// <summary>Shortens a text to the width beside the spinner, and makes it markup. A line that wraps could not be
-    /// replaced.</summary>
+    /// <summary>
+    /// Truncates text to fit beside the spinner, and converts it to markup. If the line wrapped, the next step could
+    /// not overwrite it.
+    /// </summary>
     private string Fit(string text)
     {
         const int Beside = 4;
@@ -56,8 +58,10 @@ internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : S
         return Markup.Escape(line[..end]) + "…";
     }
 
-    /// <summary>Text that only the terminal wraps. A long value that a user copies from the terminal has no extra
-    /// newlines.</summary>
+    /// <summary>
+    /// Text that leaves line wrapping to the terminal, so that a long value that a user copies from the terminal has no
+    /// extra newlines.
+    /// </summary>
     private sealed class UnwrappedText(string text, Style style) : Renderable
     {
         protected override IEnumerable<Segment> Render(RenderOptions options, int maxWidth) =>

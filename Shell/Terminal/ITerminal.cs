@@ -3,14 +3,14 @@ namespace Orleans.Raft.Shell;
 /// <summary>Reads keys and writes text.</summary>
 internal interface ITerminal
 {
-    /// <summary>Columns of a line.</summary>
+    /// <summary>The terminal's width in columns.</summary>
     int Width { get; }
 
     ConsoleKeyInfo ReadKey();
 
     void Write(string text);
 
-    /// <summary>Says whether a line is being edited. Then Ctrl-C is read as a key; otherwise it is a signal.</summary>
+    /// <summary>Turns line editing on or off. While it is on, Ctrl-C is read as a key instead of a signal.</summary>
     void SetEditing(bool editing);
 }
 

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>Reads and runs commands of a person at a terminal. Ctrl-C stops the running command but not the
+/// <summary>Reads and runs commands typed at a terminal. Ctrl-C stops the running command but not the
 /// shell.</summary>
 internal sealed class InteractiveLoop(CommandRunner runner, ILineSource lines, ShellOptions options)
 {
@@ -15,7 +15,7 @@ internal sealed class InteractiveLoop(CommandRunner runner, ILineSource lines, S
         {
             while (!runner.ExitRequested)
             {
-                // A thread of its own waits for keys, so that the process can end meanwhile.
+                // Read on another thread, so that the process can exit while the read is blocked.
                 string? line = await Task.Run(() => lines.ReadLine(options.Prompt), cancellationToken).WaitAsync(
                     cancellationToken);
                 if (line is null) break;
@@ -24,7 +24,7 @@ internal sealed class InteractiveLoop(CommandRunner runner, ILineSource lines, S
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The session was asked to end. All commands before are complete.
+            // The session was asked to end. All earlier commands have completed.
         }
         finally
         {

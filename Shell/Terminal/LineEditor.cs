@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Shell;
 
 /// <summary>
-/// Edits a line on a terminal that knows carriage return and <c>ESC[K</c>. A line longer than the terminal is wide
+/// Edits a line on a terminal that supports carriage return and <c>ESC[K</c>. A line longer than the terminal is wide
 /// scrolls sideways.
 /// </summary>
 internal sealed class LineEditor(ITerminal terminal) : ILineSource

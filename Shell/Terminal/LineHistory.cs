@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Shell;
 
-/// <summary>The lines that were entered before, and the position while a user goes through them.</summary>
+/// <summary>Previously entered lines, and the user's current position among them.</summary>
 internal sealed class LineHistory
 {
     private const int MaxLines = 1000;
@@ -18,7 +18,7 @@ internal sealed class LineHistory
         _at = _lines.Count;
     }
 
-    /// <summary>The line before; null if there is none. Keeps <paramref name="current"/>, the unfinished line, for
+    /// <summary>The previous line; null if there is none. Keeps <paramref name="current"/>, the unfinished line, for
     /// <see cref="Newer"/>.</summary>
     public string? Older(string current)
     {
@@ -27,7 +27,7 @@ internal sealed class LineHistory
         return _lines[--_at];
     }
 
-    /// <summary>The line after, or the unfinished line at the end; null if there is none.</summary>
+    /// <summary>The next line, or the unfinished line at the end; null if there is none.</summary>
     public string? Newer()
     {
         if (_at == _lines.Count) return null;

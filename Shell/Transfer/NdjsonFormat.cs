@@ -6,8 +6,10 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>One JSON object in each line. A key or value that is not UTF-8 is written in base64, under another
-/// name.</summary>
+/// <summary>
+/// One JSON object in each line. A key or value that is not UTF-8 is written in base64, as <c>key_b64</c> or
+/// <c>value_b64</c>.
+/// </summary>
 internal sealed class NdjsonFormat : ITransferFormat
 {
     private static readonly JsonWriterOptions s_writerOptions =
@@ -82,7 +84,7 @@ internal sealed class NdjsonFormat : ITransferFormat
 
     private static void Set<T>(ref T? target, string name, T value) where T : struct
     {
-        if (target is not null) throw new BadLineException($"'{name}' repeats what the line already says");
+        if (target is not null) throw new BadLineException($"'{name}' repeats a field of this row");
         target = value;
     }
 

@@ -54,7 +54,7 @@ internal static class TransferFile
         }
     }
 
-    /// <summary>Opens a path. This can wait for ever, so it can be cancelled.</summary>
+    /// <summary>Opens a path. Opening a pipe can block indefinitely, so the wait is cancellable.</summary>
     /// <exception cref="ShellException">The path cannot be opened.</exception>
     public static Task<T> OpenAsync<T>(string path, Func<T> open, CancellationToken cancellationToken) =>
         Task.Run(() => Open(path, open), cancellationToken).WaitAsync(cancellationToken);

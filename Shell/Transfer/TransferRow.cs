@@ -6,21 +6,21 @@ namespace Orleans.Raft.Shell;
 /// <summary>A row of a file; owns its bytes.</summary>
 internal readonly record struct TransferRow(ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
 
-/// <summary>A line is not a row; the message says why.</summary>
+/// <summary>A line cannot be parsed as a row; the message says why.</summary>
 /// <param name="line">The number of the line, from 1; null for the line that was read last.</param>
 internal sealed class BadLineException(string message, long? line = null) : Exception(message)
 {
     public long? Line { get; } = line;
 }
 
-/// <summary>How the lines of a file hold rows, one row in each line.</summary>
+/// <summary>A file format with one row per line.</summary>
 internal interface ITransferFormat
 {
     /// <summary>Appends a row with its newline.</summary>
     void Append(IBufferWriter<byte> output, in TransferRow row);
 
     /// <summary>Reads a line without its newline.</summary>
-    /// <exception cref="BadLineException">The line is not a row.</exception>
+    /// <exception cref="BadLineException">The line is not a valid row.</exception>
     TransferRow Parse(ReadOnlySpan<byte> line);
 }
 

@@ -52,7 +52,7 @@ internal sealed class TsvFormat : ITransferFormat
             }
             value = value[..secondTab];
         }
-        byte[] bytes = new byte[tab + value.Length]; // One array for both, because import makes one for each line.
+        byte[] bytes = new byte[tab + value.Length]; // Key and value share an array to save an allocation.
         return new TransferRow(family, Unescape(line[..tab], bytes.AsMemory(0, tab), "key"),
             Unescape(value, bytes.AsMemory(tab), "value"));
     }

@@ -38,7 +38,7 @@ internal sealed class BalanceCommand : ShellCommand
     {
         AdministrationAnswer answer = await context.AskAsync(new BalanceStatusRequest(), cancellationToken);
         BalanceOverview balance = answer.Balance
-            ?? throw new ShellException("Unavailable", "the controller did not report it; try again");
+            ?? throw new ShellException("Unavailable", "the controller did not report its status; try again");
         context.Output.Line($"balance state={(balance.IsOn ? "on" : "off")}");
         foreach (string what in balance.UnderWay) context.Output.Text($"under-way {what}");
         foreach (string what in balance.Recent) context.Output.Text($"recent {what}");

@@ -12,7 +12,7 @@ internal static class ControllerJob
             request, context.Options.TimeProvider, tell, cancellationToken), cancellationToken);
 
     /// <param name="again">The command that the user can type to resume watching or to repeat the request.</param>
-    /// <param name="work">Gets a function that shows a step.</param>
+    /// <param name="work">Does the work, and receives a callback that shows a step.</param>
     public static async Task RunAsync(ShellContext context, string again, Func<Action<string>, Task> work,
         CancellationToken cancellationToken)
     {
@@ -23,7 +23,7 @@ internal static class ControllerJob
                 var steps = new Steps(tell);
                 try
                 {
-                    // The attempt ends by its deadline, but a user who presses Ctrl-C does not have to wait for that.
+                    // WaitAsync returns on Ctrl-C immediately, even if the request runs on until its deadline.
                     await work(steps.Tell).WaitAsync(cancellationToken);
                 }
                 finally
@@ -34,8 +34,8 @@ internal static class ControllerJob
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            throw new ShellException("Canceled", "no longer watched; the cluster goes on with what it has taken on; "
-                + $"to watch it again, or should it not have been taken on, repeat it, which is safe: {again}");
+            throw new ShellException("Canceled", "no longer watched; the cluster goes on with any accepted request; "
+                + $"to resume watching, or in case the request was not accepted, repeat it, which is safe: {again}");
         }
         catch (UnavailableException failure)
         {
@@ -45,7 +45,7 @@ internal static class ControllerJob
         context.Output.Ok();
     }
 
-    /// <summary>Shows steps until it is closed. Work that was cancelled may still report some.</summary>
+    /// <summary>Shows steps until closed, then ignores them, because cancelled work may still report steps.</summary>
     private sealed class Steps(Action<string> tell)
     {
         private readonly Lock _lock = new();

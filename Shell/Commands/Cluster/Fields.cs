@@ -6,7 +6,7 @@ namespace Orleans.Raft.Shell;
 /// <summary>Formats the values of <c>name=value</c> lines, and reads the words that name groups and nodes.</summary>
 internal static class Fields
 {
-    /// <summary>A value without blanks; empty for null.</summary>
+    /// <summary>Escapes a value so that it contains no spaces. Null becomes an empty string.</summary>
     public static string Of(string? text) => Of(Encoding.UTF8.GetBytes(text ?? ""));
 
     /// <inheritdoc cref="Of(string)"/>
@@ -37,6 +37,6 @@ internal static class Fields
         string text = word.ToText("the node");
         return text.Length > 0
             ? new NodeName(text)
-            : throw new ShellException("BadArgument", "the node's name is empty; write it as nodes does");
+            : throw new ShellException("BadArgument", "the node's name is empty; use a name that `nodes` lists");
     }
 }

@@ -4,7 +4,10 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class RecoverCommand : ShellCommand
 {
-    /// <summary>The status is requested this often, because each request may go through a different gateway.</summary>
+    /// <summary>
+    /// How many times to request the status. Once is not enough, because each request may go through a different
+    /// gateway.
+    /// </summary>
     private const int StatusRequests = 16;
 
     public override string Name => "recover";
@@ -68,7 +71,7 @@ internal sealed class RecoverCommand : ShellCommand
         }
         if (status.Nodes.FirstOrDefault(n => n.IsUp && n.Problem is null && plan.Lost.Contains(n.Node)) is { } running)
             throw new AdministrationRefusedException($"{running.Node} is not lost: it runs, but is cut off from the " +
-                "node that would recover. Mend the network, or stop it.");
+                "node that would recover. Repair the network, or stop the node that is cut off.");
     }
 
     private static async Task<AdministrationAnswer> CompleteAsync(

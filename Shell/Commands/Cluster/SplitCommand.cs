@@ -4,7 +4,7 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class SplitCommand : ShellCommand
 {
-    /// <summary>No store allows longer keys. The controller checks the limit of its own store.</summary>
+    /// <summary>The largest key size that any store can allow. The controller checks the configured limit.</summary>
     private const int MostKeyBytes = 1 << 16;
 
     public override string Name => "split";
@@ -24,15 +24,14 @@ internal sealed class SplitCommand : ShellCommand
         if (key.Bytes.IsEmpty)
         {
             throw new ShellException("EmptyKey",
-                "the key is empty, and the first group begins with it already; give it a byte at least");
+                "the key is empty, and the first group begins with it already; use at least one byte");
         }
         if (key.Bytes.Length > MostKeyBytes)
         {
             throw new ShellException("KeyTooLarge",
                 $"the key has {key.Bytes.Length} bytes; no key has more than {MostKeyBytes}");
         }
-        // The key is copied, because it may be part of the buffer of the line, and the request may go on after the
-        // command was interrupted.
+        // Copy the key: it may point into the line buffer, and the request may outlive an interrupted command.
         await ControllerJob.RunAsync(context, new SplitRequest(key.Bytes.ToArray()), $"split {Fields.Typed(key)}",
             cancellationToken);
     }

@@ -3,15 +3,20 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>Judges from successive views of a cluster whether all its groups are whole.</summary>
+/// <summary>
+/// Decides from successive status reports whether all groups are whole. A group is whole if it has a leader and all its
+/// replicas are caught-up voters on healthy nodes.
+/// </summary>
 /// <param name="silos">Silos that must be up, whether or not they hold replicas.</param>
 internal sealed class Wholeness(IReadOnlyList<string> silos)
 {
-    /// <summary>Each group's commit index in the previous view. Followers are compared with it, because under load they
-    /// are always a little behind the current view.</summary>
+    /// <summary>
+    /// Each group's commit index in the previous status report. Followers are compared with this older index, because
+    /// under load they always lag slightly behind the current one.
+    /// </summary>
     private Dictionary<GroupId, LogIndex> _committed = [];
 
-    /// <summary>Everything that is missing, in words; empty if the cluster is whole.</summary>
+    /// <summary>Describes each problem. The list is empty if all groups are whole.</summary>
     public IReadOnlyList<string> FindProblems(ClusterStatus status)
     {
         List<string> problems =
@@ -21,7 +26,7 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
         return problems;
     }
 
-    /// <summary>The groups that have no majority without a silo.</summary>
+    /// <summary>The groups that would lose their majority if the given silo stopped.</summary>
     public static GroupId[] GroupsNeeding(string silo, ClusterStatus status)
     {
         HashSet<NodeName> hosted = [.. status.Nodes.Where(node => HostOf(node) == silo).Select(node => node.Node)];

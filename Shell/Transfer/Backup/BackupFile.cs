@@ -44,7 +44,7 @@ internal sealed class BackupFile : IBackup
         return Head.Since is null ? own : BackupRows.Apply(Earlier!.ReadAsOfAsync(Head.Moment, cancellationToken), own);
     }
 
-    /// <summary>All rows, with the time that they have left at a later moment.</summary>
+    /// <summary>All rows, with their remaining time to live adjusted to the given later moment.</summary>
     public IAsyncEnumerable<BackupRow> ReadAsOfAsync(DateTimeOffset moment, CancellationToken cancellationToken) =>
         BackupRows.Age(ReadAsync(cancellationToken), moment - Head.Moment);
 

@@ -1,10 +1,12 @@
 namespace Orleans.Raft.Shell;
 
 /// <summary>Opens the backup files of one command, and finds the earlier ones that they build on.</summary>
-/// <param name="takeInput">Returns standard input; null if that is the keyboard.</param>
+/// <param name="takeInput">Returns standard input; null if standard input is a terminal.</param>
 internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken cancellationToken) : IDisposable
 {
-    /// <summary>Reading a chain takes an open file, a block and a few stack frames for each link.</summary>
+    /// <summary>
+    /// Chains are limited because each backup in one needs an open file, a block buffer and a few stack frames.
+    /// </summary>
     public const int MaxChainLength = 200;
 
     private readonly List<FileStream> _streams = [];
@@ -21,19 +23,20 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
         return new BackupFile(_streams[^1], path);
     }
 
-    /// <summary>Opens the named files and all that they build on.</summary>
+    /// <summary>Opens the named files and all earlier backups that they build on.</summary>
     /// <returns>The chain, from the newest backup to the full one.</returns>
     public async Task<List<BackupFile>> OpenChainAsync(IEnumerable<string> paths)
     {
         List<BackupFile> named = [];
         foreach (string path in paths) named.Add(await OpenAsync(path));
-        // The links come first, because the backups may have been taken by different clocks.
+        // The newest backup is the one that no other builds on. Timestamps only break ties, because they may come from
+        // different clocks.
         List<BackupFile> chain =
             [named.MaxBy(file => (!named.Exists(other => other.Head.Since == file.Head.Id), file.Head.Moment))!];
         while (chain[^1] is { Head.Since: { } since } last)
         {
             if (chain.Count == MaxChainLength)
-                throw new ShellException(BackupReader.ErrorCode, $"'{chain[0].Path}' leads to no full backup");
+                throw new ShellException(BackupReader.ErrorCode, $"'{chain[0].Path}' does not lead to a full backup");
             last.Earlier = named.Find(file => file.Head.Id == since) ?? await OpenAsync(FindEarlier(last));
             if (last.Earlier.Head.Id != since) throw new IOException($"'{last.Earlier.Path}' was just replaced");
             chain.Add(last.Earlier);

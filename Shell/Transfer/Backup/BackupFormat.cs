@@ -5,8 +5,8 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>The layout of a backup file.</summary>
 /// <remarks>
-/// Numbers are little-endian, with their size in bytes. A block's checksum is the CRC-32C of the file up to there,
-/// without earlier checksums, so blocks cannot be lost or swapped either.
+/// Numbers are little-endian. The layout below gives each field's size in bytes. A block's checksum is the CRC-32C of
+/// the file up to that point, excluding earlier checksums, so it also detects missing or swapped blocks.
 /// <code>
 /// file  = magic 8, version 4, block with the head, block with rows*, block without content
 /// block = packed length 4, length 4, Zstandard frame, checksum 4
@@ -18,21 +18,23 @@ internal static class BackupFormat
     public const int LengthsBytes = 8;
     public const int ChecksumBytes = 4;
 
-    /// <summary>A block ends with the row that reaches this size.</summary>
+    /// <summary>The target size of a block. A block ends after the row that brings it to this size.</summary>
     public const int BlockBytes = 64 << 10;
 
-    /// <summary>Holds a full block and the largest row that any cluster allows, packed or not.</summary>
+    /// <summary>
+    /// Large enough for a full block plus the largest row that any cluster allows, compressed or not.
+    /// </summary>
     public const int MaxBlockBytes = 65 << 20;
 
     public static ReadOnlySpan<byte> Magic => "ORAFTBAK"u8;
 }
 
 /// <summary>The first block of a backup, stored as JSON.</summary>
-/// <param name="Since">The backup whose changes this one holds; null in a full backup.</param>
-/// <param name="SincePath">Where that backup was when this one was taken.</param>
+/// <param name="Since">The earlier backup that this incremental backup builds on; null in a full backup.</param>
+/// <param name="SincePath">The path of the earlier backup at the time this one was taken.</param>
 internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVersion, Guid? Since, string? SincePath)
 {
-    /// <exception cref="JsonException">The bytes are no head.</exception>
+    /// <exception cref="JsonException">The bytes are not a valid backup header.</exception>
     public static BackupHead Decode(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead) ?? throw new JsonException("it has no head");
 

@@ -19,7 +19,7 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
     private long _position;
     private uint _checksum;
 
-    /// <exception cref="ShellException">The file is no backup, is damaged, or has an unknown version.</exception>
+    /// <exception cref="ShellException">The file is not a backup, is damaged, or has an unknown version.</exception>
     public BackupHead ReadHead()
     {
         if (file.Length < BackupFormat.Magic.Length
@@ -39,7 +39,8 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
         }
     }
 
-    /// <summary>The rows after the head, block by block. The next block reuses the page, but not the keys and values.
+    /// <summary>Reads the rows after the header, one page per block. The page's array is reused for the next block, but
+    /// the keys and values stay valid.
     /// </summary>
     /// <exception cref="ShellException">The file is damaged or cut short.</exception>
     public IEnumerable<ArraySegment<BackupRow>> ReadPages(BackupHead head, CancellationToken cancellationToken)
@@ -68,7 +69,7 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
             _page[count] = row;
         }
         _lastRow = _page[count - 1];
-        // Rows of earlier blocks would keep those in memory.
+        // Clear leftover rows, which would keep the buffers of earlier blocks alive.
         _page.AsSpan(count).Clear();
         return new ArraySegment<BackupRow>(_page, 0, count);
     }

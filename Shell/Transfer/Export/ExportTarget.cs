@@ -66,7 +66,7 @@ internal sealed class ExportTarget : IAsyncDisposable
         // before.
         if (descriptor == "1") return new ExportTarget(Console.OpenStandardOutput());
         if (descriptor == "2") return new ExportTarget(Console.OpenStandardError());
-        if (new FileInfo(places[^1]).LinkTarget is not null) throw new IOException("its links lead in a circle");
+        if (new FileInfo(places[^1]).LinkTarget is not null) throw new IOException("its symbolic links form a circle");
         bool isOrdinary = UnixFile.Of(path)?.IsOrdinary
             ?? !places[^1].StartsWith("/dev/", StringComparison.Ordinal);
         return File.Exists(path) && (descriptor is not null || !isOrdinary)
@@ -88,7 +88,7 @@ internal sealed class ExportTarget : IAsyncDisposable
         return new ExportTarget(new FileStream(temporary, options), temporary, target);
     }
 
-    /// <summary>The path itself, followed by the target of each link that starts there.</summary>
+    /// <summary>The path itself, followed by the target of each link in its chain of symbolic links.</summary>
     private static IEnumerable<string> LinksFrom(string path)
     {
         const int MostLinks = 40; // The limit of Linux.
@@ -97,12 +97,12 @@ internal sealed class ExportTarget : IAsyncDisposable
         {
             yield return place;
             string? next = new FileInfo(place).LinkTarget;
-            // A relative link, such as "../rows", starts at the real place of the directory that holds it.
+            // A relative link, such as "../rows", is resolved against the real path of its directory.
             place = next is null ? null : Path.GetFullPath(next, UnixFile.PlaceOf(Path.GetDirectoryName(place)!));
         }
     }
 
-    /// <summary>If a path stands for an open file of this process, the number of that file; else null.</summary>
+    /// <summary>The file descriptor of this process that the path refers to, or null for any other path.</summary>
     private static string? OpenDescriptorOf(string path) => path switch
     {
         "/dev/stdout" => "1",

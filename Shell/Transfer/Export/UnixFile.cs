@@ -28,7 +28,7 @@ internal readonly partial record struct UnixFile(bool IsOrdinary, uint User, uin
         }
     }
 
-    /// <summary>The path of a directory without any links in it.</summary>
+    /// <summary>The path of a directory with all symbolic links resolved.</summary>
     public static string PlaceOf(string directory)
     {
         if (OperatingSystem.IsWindows()) return directory;
@@ -63,7 +63,7 @@ internal readonly partial record struct UnixFile(bool IsOrdinary, uint User, uin
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial void free(nint memory);
 
-    /// <summary>Linux' <c>struct statx</c>, the same on all machines.</summary>
+    /// <summary>Linux's <c>struct statx</c>, whose layout is the same on all architectures.</summary>
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     private struct Status
     {

@@ -12,7 +12,7 @@ internal sealed class CsvRowReader : IRowReader
 {
     private const string Delimiters = ",;\t";
 
-    /// <summary>The start of a line above the header that names the separator for Excel: <c>sep=;</c>.</summary>
+    /// <summary>The prefix of Excel's optional line that declares the separator, as in <c>sep=;</c>.</summary>
     private const string SeparatorLine = "sep=";
 
     private readonly CsvParser _parser;
@@ -31,7 +31,7 @@ internal sealed class CsvRowReader : IRowReader
             TrimOptions = hasBlanks ? TrimOptions.Trim : TrimOptions.None,
             MaxFieldSize = TransferFormats.LineMaxBytes,
             BadDataFound = _ => throw new BadLineException(
-                "a quote is not closed, or text stands beside quotes; write \"a \"\"b\"\" c\" for: a \"b\" c", _firstLine),
+                "a quote is not closed, or text is outside quotes; write \"a \"\"b\"\" c\" for: a \"b\" c", _firstLine),
         };
         _parser = new CsvParser(new StreamReader(text, Encoding.UTF8), configuration);
     }

@@ -36,8 +36,10 @@ internal static class ImportFormats
             $"--format is tsv, csv, ndjson or json, not {word.Quoted}; use one of them");
     }
 
-    /// <summary>Finds the format of a file if the user names none. It always recognizes what export has written: such
-    /// lines have a tab, or the file's name ends with ndjson.</summary>
+    /// <summary>
+    /// Finds the format of a file if the user names none. Exported files are always recognized, because either their
+    /// lines contain a tab or their name ends with ndjson.
+    /// </summary>
     public static ImportFormat Recognize(string path, ImportSource source)
     {
         if (source.IsCompressed && path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)) path = path[..^3];

@@ -26,7 +26,7 @@ internal sealed class ImportSource : IAsyncDisposable
 
     public bool IsCompressed => _isCompressed;
 
-    /// <summary>Which part of the file was read since its text was opened last, from 0 to 1; null if the file's length
+    /// <summary>The fraction of the file read since its text was last opened, from 0 to 1; null if the file's length
     /// is not known.</summary>
     public double? PartRead => _file.Length > 0 ? (double)_file.Position / _file.Length : null;
 
@@ -69,7 +69,7 @@ internal sealed class ImportSource : IAsyncDisposable
         _isCompressed = start is [0x1F, 0x8B, ..];
         _container = start switch
         {
-            [(byte)'P', (byte)'K', 3, 4, ..] => "a zip archive, as Excel's workbooks are; unpack it, or save it as CSV",
+            [(byte)'P', (byte)'K', 3, 4, ..] => "a zip archive, like an Excel workbook; unpack it, or save it as CSV",
             [(byte)'B', (byte)'Z', (byte)'h', ..] => "compressed by bzip2; unpack it",
             [0xFD, (byte)'7', (byte)'z', (byte)'X', (byte)'Z', ..] => "compressed by xz; unpack it",
             [0x28, 0xB5, 0x2F, 0xFD, ..] => "compressed by zstd; unpack it",
@@ -104,16 +104,16 @@ internal sealed class ImportSource : IAsyncDisposable
     private string Describe(byte value, long place)
     {
         if (_container is not null) return $"the file is no text but {_container}, and import that";
-        if (_encoding is { IsUtf8: false }) return $"what stands here is no text in {_encoding.Name}; the file is "
+        if (_encoding is { IsUtf8: false }) return $"these bytes form no text in {_encoding.Name}; the file is "
             + "damaged, or has another encoding: name it, as in --encoding windows-1252";
         string problem = value == 0
-            ? $"byte {place} is zero, which no text has; if the file is in UTF-16, say so: --encoding utf-16le"
+            ? $"byte {place} is zero, which is not valid in text; if the file is in UTF-16, use --encoding utf-16le"
             : $"byte {place}, \\x{value:x2}, is not UTF-8; to store the text in UTF-8, name the file's encoding, as in "
                 + "--encoding windows-1252";
         return $"{problem}; to store the bytes of a tsv file as they are, say --encoding bytes";
     }
 
-    /// <summary>The file as a stream that may be disposed of while the file stays open.</summary>
+    /// <summary>Wraps the file's stream. Disposing the wrapper leaves the file open.</summary>
     private sealed class Borrowed(Stream file) : ReadOnlyStream
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>

@@ -14,7 +14,7 @@ internal sealed class Importer(
     private const int ReportEveryRows = 256;
 
     /// <returns>How many rows were written: all rows of the file.</returns>
-    /// <exception cref="ShellException">A line is not a row, and then nothing was written; or a write failed. The
+    /// <exception cref="ShellException">A line is invalid, in which case nothing was written, or a write failed. The
     /// message names the file, the line, the reason, and how many rows were written.</exception>
     public async Task<long> RunAsync(IProgressSink progress, CancellationToken cancellationToken)
     {
@@ -62,7 +62,7 @@ internal sealed class Importer(
         }
     }
 
-    /// <summary>Warns if the first row has a spreadsheet's header or quotes. They are imported all the same, because
+    /// <summary>Warns if the first row has a spreadsheet's header or quotes. They are imported anyway, because
     /// they may be data.</summary>
     private async Task NoteSpreadsheetAsync(TransferRow first)
     {
@@ -92,7 +92,7 @@ internal sealed class Importer(
             }
             catch (Exception exception)
             {
-                // Whatever failed, first wait for the writes before it, then report it.
+                // Report the failure only after the earlier writes have completed.
                 unread = (reader.LineNumber, exception);
                 break;
             }

@@ -51,7 +51,7 @@ internal sealed class JsonRowReader(Stream text) : IRowReader
                 if (!isArray || reader.CurrentDepth > 0)
                 {
                     int linesBefore = _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
-                    throw new BadLineException("not a JSON object; write an array of objects, or objects alone",
+                    throw new BadLineException("not a JSON object; write an array of objects, or a sequence of objects",
                         LineNumber + linesBefore);
                 }
                 Take(ref reader);

@@ -3,16 +3,15 @@ namespace Orleans.Raft.Shell;
 /// <summary>Reads the rows of a text one after the other.</summary>
 internal interface IRowReader : IDisposable
 {
-    /// <summary>The number of the line with the row that was read last, from 1. If the row has several lines, the
-    /// number of the last one.</summary>
+    /// <summary>The 1-based number of the line on which the most recently read row ends.</summary>
     long LineNumber { get; }
 
     /// <returns>Null after the last row.</returns>
-    /// <exception cref="BadLineException">The next line is not a row.</exception>
+    /// <exception cref="BadLineException">The next line is not a valid row.</exception>
     ValueTask<TransferRow?> ReadAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>Reads rows that each have a line. Blank lines are skipped.</summary>
+/// <summary>Reads one row per line. Blank lines are skipped.</summary>
 internal sealed class LineRowReader(Stream text, ITransferFormat format) : IRowReader
 {
     private readonly LineReader _lines = new(text, TransferFormats.LineMaxBytes);

@@ -7,8 +7,7 @@ namespace Orleans.Raft.Shell;
 /// <param name="Encoding">Null if the bytes are not decoded.</param>
 internal sealed record TextEncoding(string Name, Encoding? Encoding)
 {
-    /// <summary>The character that a decoder writes for bytes that are not text. ASCII has this character for that
-    /// purpose.</summary>
+    /// <summary>The ASCII SUB character, which the decoder substitutes for bytes that it cannot decode.</summary>
     public const char Substitute = '\x1a';
 
     private static readonly DecoderReplacementFallback s_notText = new(Substitute.ToString());

@@ -4,12 +4,12 @@ using System.Text.Unicode;
 namespace Orleans.Raft.Shell;
 
 /// <summary>Passes on UTF-8 text and refuses everything else. A byte-order mark at the start is left out.</summary>
-/// <param name="endsLinesWithCr">Whether lines end with CR. Each CR becomes an LF then, which the readers of lines
+/// <param name="endsLinesWithCr">Whether lines end with CR. If so, each CR is converted to the LF that the line readers
 /// expect.</param>
-/// <param name="describe">Describes a byte that is not text. It gets the byte's value and its place in the line, from
-/// 1.</param>
-/// <param name="substitute">The character that a decoder has written for bytes that are not text. It is refused, as a
-/// zero byte is.</param>
+/// <param name="describe">Describes a byte that is not text. It receives the byte's value and its 1-based position in
+/// the line.</param>
+/// <param name="substitute">The character that a decoder has written for bytes that are not text. It is refused, like a
+/// zero byte.</param>
 internal sealed class TextStream(
     Stream inner, bool endsLinesWithCr, Func<byte, long, string> describe, char substitute = '\0') : ReadOnlyStream
 {
@@ -19,7 +19,7 @@ internal sealed class TextStream(
     private readonly byte[] _buffer = new byte[ReadBytes + LongestCharacter];
     private int _start;
     private int _checked;
-    private int _end; // After the checked bytes there is at most the beginning of one character.
+    private int _end; // At most one incomplete character follows the validated bytes.
     private long _lines;
     private long _lineBytes;
     private bool _isFirst = true;
@@ -79,7 +79,7 @@ internal sealed class TextStream(
         for (int length = 1; length < LongestCharacter && length <= text.Length; length++)
         {
             byte first = text[^length];
-            if ((first & 0xC0) == 0x80) continue; // It continues a character.
+            if ((first & 0xC0) == 0x80) continue; // A UTF-8 continuation byte.
             int whole = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : first >= 0xC0 ? 2 : 1;
             return whole > length ? length : 0;
         }
