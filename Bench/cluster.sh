@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Starts and stops the members of a rival store. A script that sources this file defines, and then calls main:
+# Starts and stops the members of a rival store. A script that sources this file defines these, then calls main:
 #
 #   dir, nodes, port_base   the folder for all files, the members' numbers, and the client port of member 1 minus one
 #   stop_signal             the signal that ends a member quickly
@@ -64,7 +64,7 @@ wait_for() {
 start() {
     local node
     for node in "${nodes[@]}"; do
-        if pid_of "$node" >/dev/null; then fail "it runs already (node $node); stop it first."; fi
+        if pid_of "$node" >/dev/null; then fail "the cluster is already running (node $node); stop it first."; fi
         if listens "$(client_port "$node")"; then fail "another program uses port $(client_port "$node")."; fi
     done
     prepare

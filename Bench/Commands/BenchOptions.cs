@@ -72,7 +72,7 @@ internal sealed class BenchOptions
         clients, TimeSpan.FromSeconds(parsed.GetValue(Seconds)), TimeSpan.FromSeconds(parsed.GetValue(WarmUp)),
         parsed.GetValue(Keys), parsed.GetValue(ValueBytes), (ulong)parsed.GetValue(Seed));
 
-    /// <summary>Where etcd is; null if the option is missing.</summary>
+    /// <summary>The connection settings for etcd; null if the option is missing.</summary>
     public EtcdOptions? EtcdOptions(ParseResult parsed) => parsed.GetValue(Etcd) is { Length: > 0 } list
         ? new EtcdOptions(list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
             parsed.GetValue(EtcdTarget), parsed.GetValue(EtcdConnections))

@@ -44,7 +44,7 @@ internal static class GrainStateCommand
 
     private static async Task CompareAsync(Func<string, bool, Task<GrainStateRun>> run, int rounds)
     {
-        // Both kinds of storage warm up equally long.
+        // Both kinds of storage get the same total warm-up time.
         foreach (string storage in GrainStateSilo.AdoNetStorages.Keys)
         {
             foreach (bool fromClient in (bool[])[false, true])

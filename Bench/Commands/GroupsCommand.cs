@@ -30,7 +30,7 @@ internal static class GroupsCommand
         return command;
     }
 
-    /// <summary>The hidden command for the child processes of the command that <see cref="Create"/> makes.</summary>
+    /// <summary>Creates the hidden command that this benchmark's child processes run.</summary>
     public static Command CreateStep(BenchOptions options)
     {
         Option<int> groups = Groups();

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>Which members of an etcd cluster are asked.</summary>
+/// <summary>Which members of an etcd cluster receive requests.</summary>
 internal enum EtcdTarget
 {
     /// <summary>All members in turn, as etcd's own client does.</summary>

@@ -35,7 +35,7 @@ internal sealed class EtcdConnection : IDisposable
 
     public string Endpoint { get; }
 
-    /// <summary>Makes the address of an endpoint.</summary>
+    /// <summary>Converts an endpoint to a URI.</summary>
     /// <exception cref="BenchException">The text is not a host with a port.</exception>
     public static Uri AddressOf(string endpoint) =>
         Uri.TryCreate($"http://{endpoint}", UriKind.Absolute, out Uri? address) && address.UserInfo.Length == 0

@@ -7,7 +7,7 @@ internal static class GrpcFrame
 {
     public const int HeaderBytes = 5;
 
-    /// <summary>A message with its header before it.</summary>
+    /// <summary>Prefixes a message with its header.</summary>
     public static byte[] Wrap(ReadOnlySpan<byte> message)
     {
         byte[] framed = new byte[HeaderBytes + message.Length];
@@ -16,14 +16,14 @@ internal static class GrpcFrame
         return framed;
     }
 
-    /// <summary>The one message that an answer to a unary call consists of.</summary>
+    /// <summary>Extracts the single message from the response to a unary call.</summary>
     /// <exception cref="InvalidDataException">The bytes are not one whole, uncompressed message.</exception>
     public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> framed)
     {
         if (framed.Length < HeaderBytes)
             throw new InvalidDataException($"A gRPC answer has {framed.Length} bytes, fewer than its header.");
         if (framed[0] != 0)
-            throw new InvalidDataException("A gRPC answer is compressed, though nobody asked for that.");
+            throw new InvalidDataException("A gRPC answer is compressed, although compression was not requested.");
         uint length = BinaryPrimitives.ReadUInt32BigEndian(framed[1..]);
         if (length != (uint)(framed.Length - HeaderBytes))
             throw new InvalidDataException($"A gRPC answer announces {length} bytes and has "

@@ -11,7 +11,7 @@ internal enum WireType
     Fixed32 = 5,
 }
 
-/// <summary>Writes protobuf fields, as far as etcd's requests need it.</summary>
+/// <summary>Writes the subset of protobuf that etcd's requests need.</summary>
 internal static class ProtobufWriter
 {
     private const int MaxVarintBytes = 10;

@@ -13,7 +13,7 @@ internal sealed class FigureSet
 
     public Samples CorePerSecond { get; } = new();
 
-    /// <summary>See <see cref="CoreResult"/>: bytes allocated beyond an entry's payload and its places in the
+    /// <summary>See <see cref="CoreResult"/>: bytes allocated beyond an entry's payload and its slots in the
     /// logs.</summary>
     public Samples CoreOtherBytesPerEntry { get; } = new();
 

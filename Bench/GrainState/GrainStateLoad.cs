@@ -88,8 +88,8 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
                 + "Its user must be able to enter that directory; --data names another.");
         }
         using var schema = new StreamReader(typeof(GrainStateLoad).Assembly.GetManifestResourceStream("orleans.sql")!);
-        // Free space in each page lets an update leave the index alone. Sequential scans are off, because the planner
-        // would choose them for so small a table.
+        // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,
+        // because the planner would choose them for so small a table.
         await _server.ExecuteAsync(await schema.ReadToEndAsync(),
             "alter table orleans_raft_grain_state set (fillfactor = 20)",
             "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
@@ -100,7 +100,7 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
     {
         ProcessStartInfo info = ChildProcess.Self(GrainStateSilo.StepName, JsonSerializer.Serialize(silo));
         info.RedirectStandardInput = info.RedirectStandardOutput = true;
-        // As in the Silo program: idle threads sleep at once, because the processes share the cores.
+        // As in the Silo program: idle threads sleep instead of spinning, because the processes share the cores.
         info.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
         _silos.Add(Process.Start(info)!);
     }

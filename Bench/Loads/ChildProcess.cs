@@ -21,14 +21,14 @@ internal static class ChildProcess
         string program = Environment.ProcessPath
             ?? throw new InvalidOperationException("The path of this program is not known.");
         var info = new ProcessStartInfo(program);
-        // Started as `dotnet Orleans.Raft.Bench.dll`, the process is dotnet.
+        // When started as `dotnet Orleans.Raft.Bench.dll`, the executable is dotnet, which needs the DLL's path.
         if (Path.GetFileNameWithoutExtension(program) == "dotnet")
             info.ArgumentList.Add(typeof(ChildProcess).Assembly.Location);
         foreach (string argument in arguments) info.ArgumentList.Add(argument);
         return info;
     }
 
-    /// <summary>Starts a command line that a shell reads. The command replaces the shell's process, so that its
+    /// <summary>Runs a command line through the system shell. The command replaces the shell's process, so that its
     /// processor time can be read.</summary>
     public static ProcessStartInfo Shell(string commandLine)
     {
@@ -38,7 +38,7 @@ internal static class ChildProcess
         return info;
     }
 
-    /// <summary>Makes a text one word of a shell's command line.</summary>
+    /// <summary>Quotes text as a single shell argument.</summary>
     public static string Quote(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>Runs a program to its end and kills it if it takes too long.</summary>

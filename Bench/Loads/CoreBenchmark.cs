@@ -13,7 +13,7 @@ internal sealed record CoreResult(double CommittedPerSecond, double BytesPerEntr
     /// entry.</summary>
     public static readonly int SlotBytes = CoreBenchmark.Replicas * Unsafe.SizeOf<LogEntry>();
 
-    /// <summary>How many bytes are allocated for each entry beyond its payload and its places in the logs.</summary>
+    /// <summary>How many bytes are allocated for each entry beyond its payload and its slots in the logs.</summary>
     public double OtherBytesPerEntry => BytesPerEntry - SlotBytes;
 }
 
@@ -90,7 +90,7 @@ internal sealed class CoreBenchmark
                 Invariant.Require(outcome == ProposeOutcome.Appended, $"the leader answered {outcome}");
             }
             DeliverAll();
-            Invariant.Require(leader.CommitIndex == leader.LastEntry.Index, "not all that was proposed is committed");
+            Invariant.Require(leader.CommitIndex == leader.LastEntry.Index, "a proposed entry is not committed");
         }
     }
 

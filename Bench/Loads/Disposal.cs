@@ -14,7 +14,7 @@ internal static class Disposal
             {
                 if (part is not null) await part.DisposeAsync();
             }
-#pragma warning disable CA1031 // It is thrown after the other parts have been disposed of.
+#pragma warning disable CA1031 // The exception is rethrown after the other parts have been disposed of.
             catch (Exception failure)
 #pragma warning restore CA1031
             {

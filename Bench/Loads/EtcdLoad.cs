@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>Where etcd is and how to ask it.</summary>
+/// <summary>The connection settings for etcd.</summary>
 /// <param name="Connections">How many connections to open to each endpoint that is used.</param>
 internal sealed record EtcdOptions(IReadOnlyList<string> Endpoints, EtcdTarget Target, int Connections);
 

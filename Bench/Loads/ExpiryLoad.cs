@@ -7,7 +7,8 @@ namespace Orleans.Raft.Bench;
 /// <summary>The measurements that were taken while many rows expired.</summary>
 /// <param name="Before">Puts of other keys while all rows were still there.</param>
 /// <param name="During">The same puts while the rows expired.</param>
-/// <param name="LateMilliseconds">For a sample of rows, the time from the deadline until a read found none.</param>
+/// <param name="LateMilliseconds">For a sample of rows, the time from the deadline until a read no longer found the
+/// row.</param>
 /// <param name="Left">How many rows a scan found one second after the last deadline.</param>
 internal sealed record ExpiryResult(Measurement Before, Measurement During, Samples LateMilliseconds, int Left);
 
@@ -56,7 +57,7 @@ internal sealed class ExpiryLoad(MeasuredStore target, int rows, TimeSpan lead, 
 
     private TimeSpan DeadlineOf(int row) => lead + window * row / rows;
 
-    /// <summary>Returns the elapsed time. Throws if the load no longer fits before the first deadline.</summary>
+    /// <summary>Returns the elapsed time. Throws if the load can no longer finish before the first deadline.</summary>
     private TimeSpan RequireTimeFor(LoadPlan plan) => _clock.Elapsed is var now && now + plan.WarmUp + plan.Duration < lead
         ? now
         : throw new BenchException($"{lead.TotalSeconds:0} s are too short to write the rows and to measure puts "

@@ -49,8 +49,10 @@ internal static class GroupsBenchmark
         }
     }
 
-    /// <summary>Runs in a child process: starts the cluster, waits until every group answers, and reports what that
-    /// costs and what the idle cluster costs.</summary>
+    /// <summary>
+    /// Runs in a child process: starts the cluster, waits until every group answers, and reports the cost of starting
+    /// and of idling.
+    /// </summary>
     public static async Task ServeAsync(string directory, int groups, double settleSeconds, double idleSeconds,
         CancellationToken cancellationToken)
     {

@@ -1,10 +1,10 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>A load, the same for every store.</summary>
+/// <summary>Describes a load independently of the store that it runs against.</summary>
 /// <param name="Clients">How many callers there are. Each has one operation at a time.</param>
 internal sealed record LoadPlan(int Clients, TimeSpan Duration, TimeSpan WarmUp, int Keys, int ValueBytes, ulong Seed)
 {
-    /// <summary>Makes the value to write from the seed.</summary>
+    /// <summary>Uses the seed to generate the value that the load writes.</summary>
     public byte[] CreateValue()
     {
         byte[] value = new byte[ValueBytes];

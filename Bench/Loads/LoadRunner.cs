@@ -86,7 +86,7 @@ internal static class LoadRunner
             cancellationToken);
     }
 
-    /// <summary>The number of operations, including those of the warm-up, which are estimated.</summary>
+    /// <summary>Estimates the total number of operations, assuming that the warm-up ran at the measured rate.</summary>
     public static double OperationsOf(LoadPlan plan, double perSecond) =>
         perSecond * (plan.Duration + plan.WarmUp).TotalSeconds;
 

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Bench;
 /// <param name="Host">Its name in tables.</param>
 internal sealed record MeasuredStore(string Host, IKeyValueStore Store, IClusterAdministration Administration)
 {
-    /// <summary>Opens the store for the time of a measurement.</summary>
+    /// <summary>Opens the store for the duration of a measurement.</summary>
     /// <param name="gateways">The silos' gateways; null starts a cluster below <paramref name="directory"/>.</param>
     /// <exception cref="BenchException">The silos cannot be reached.</exception>
     public static async Task UseAsync(

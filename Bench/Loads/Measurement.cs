@@ -8,8 +8,8 @@ namespace Orleans.Raft.Bench;
 /// <param name="LoadShare">The load generator's part of the processor time that was used, 0 to 1; null if it is
 /// unknown.</param>
 /// <param name="BusyShare">How busy all processors were, 0 to 1; null if it is unknown.</param>
-/// <param name="CpuMicroseconds">Processor time for one operation, warm-up included: of this process if it holds the
-/// store, else of the whole machine; null if it is unknown.</param>
+/// <param name="CpuMicroseconds">Processor time for one operation, warm-up included; null if unknown. It covers this
+/// process if the store runs in it, and otherwise the whole machine.</param>
 internal sealed record Measurement(double PerSecond, double P50Milliseconds, double P99Milliseconds,
     double P999Milliseconds, long Errors, string? FirstError, double? LoadShare, double? BusyShare,
     double? CpuMicroseconds)

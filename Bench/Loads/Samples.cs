@@ -26,7 +26,7 @@ internal sealed class Samples
 
     public double Max => _values.Max();
 
-    /// <summary>Collects the values that are known.</summary>
+    /// <summary>Collects the non-null values.</summary>
     public static Samples Of(IEnumerable<double?> values)
     {
         var samples = new Samples();

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Bench;
 internal static class WatchLoad
 {
     /// <summary>Writes one key again and again. Returns the milliseconds from each acknowledgement until the watcher
-    /// has the change; about 0 if it had the change first.</summary>
+    /// receives the change; about 0 if the change arrived before the acknowledgement.</summary>
     public static async Task<Samples> MeasureDelayAsync(
         IKeyValueStore store, LoadPlan plan, CancellationToken cancellation)
     {

@@ -9,11 +9,11 @@ namespace Orleans.Raft.Bench;
 /// <param name="Own">The processor time of this process.</param>
 internal readonly record struct CpuTimes(TimeSpan Busy, TimeSpan Passed, TimeSpan Own)
 {
-    private const int TicksPerSecond = 100; // USER_HZ, in which Linux shows /proc.
+    private const int TicksPerSecond = 100; // USER_HZ, the unit of the times in /proc.
     private const int IdleField = 3;
     private const int WaitField = 4;
     private const int StealField = 7;
-    private const int FieldCount = 8; // Time of guests, which follows, is part of user time already.
+    private const int FieldCount = 8; // The remaining fields are guest time, which user time already includes.
 
     public static CpuTimes Now()
     {
@@ -35,6 +35,6 @@ internal readonly record struct CpuTimes(TimeSpan Busy, TimeSpan Passed, TimeSpa
 
     public CpuTimes Subtract(CpuTimes earlier) => new(Busy - earlier.Busy, Passed - earlier.Passed, Own - earlier.Own);
 
-    /// <summary>Converts a time in /proc.</summary>
+    /// <summary>Converts clock ticks from /proc to a duration.</summary>
     public static TimeSpan Time(long ticks) => TimeSpan.FromSeconds((double)ticks / TicksPerSecond);
 }

@@ -16,7 +16,7 @@ internal static partial class FlushProbe
     /// file.</summary>
     /// <param name="directory">A directory on the disk to measure. The files are removed afterwards.</param>
     /// <returns>The duration of one write and its flush, over all files.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">A write or flush failed.</exception>
     public static LatencyHistogram Run(string directory, int files, TimeSpan duration)
     {
         Directory.CreateDirectory(directory);

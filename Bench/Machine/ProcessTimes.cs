@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>The processor time that a process and its ended children have used so far.</summary>
+/// <summary>The processor time that a process and its exited children have used so far.</summary>
 internal readonly record struct ProcessTimes(int ParentId, TimeSpan Own, TimeSpan EndedChildren)
 {
     // Fields are counted after the process's name, which may hold spaces. A processor time takes two fields: user mode,

@@ -55,8 +55,10 @@ internal sealed class Pgbench
         return new Pgbench(server, script);
     }
 
-    /// <summary>Runs pgbench twice: once as a warm-up, and once to measure. On a very busy machine the time can be over
-    /// before pgbench has connected. It then runs again, for twice as long.</summary>
+    /// <summary>
+    /// Runs pgbench twice: once as a warm-up, and once to measure. On a very busy machine the run's duration can elapse
+    /// before pgbench has connected. It then runs again, for twice as long.
+    /// </summary>
     /// <exception cref="BenchException">pgbench failed.</exception>
     public async Task<PgbenchResult> RunAsync(PgbenchProtocol protocol, LoadPlan plan,
         CancellationToken cancellationToken)

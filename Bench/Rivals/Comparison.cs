@@ -1,14 +1,16 @@
 namespace Orleans.Raft.Bench;
 
-/// <summary>Measures several stores in turn, so that a slow minute of the machine affects them all.</summary>
-/// <param name="plan">Its warm-up is run once for each store, with its number of clients.</param>
+/// <summary>Measures several stores in turn, so that a temporary slowdown of the machine affects them all.</summary>
+/// <param name="plan">The load plan. Each store is warmed up once, with the plan's number of clients.</param>
 /// <param name="progress">Gets a line for each run.</param>
 internal sealed class Comparison(LoadPlan plan, TextWriter progress)
 {
     private const double PutShareOfWarmUp = 0.75;
 
-    /// <summary>Unmeasured load before each run, as a part of its length. It wakes the store, and lets the previous
-    /// store finish its background work.</summary>
+    /// <summary>
+    /// The length of the unmeasured load before each run, as a fraction of the run's length. That load wakes the store,
+    /// and lets the previous store finish its background work.
+    /// </summary>
     private const double LeadInShare = 0.15;
 
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(60);
@@ -18,7 +20,7 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
 
     private sealed record Entrant(string Name, IContender Store, ServerProcesses? Servers);
 
-    /// <summary>Fills a store and warms it up, so that its hot code and its client's are fully compiled.</summary>
+    /// <summary>Fills a store and warms it up, so that the hot paths of store and client are fully compiled.</summary>
     public async Task AddAsync(IContender store, CancellationToken cancellationToken)
     {
         string endpoints = EndpointList.Format(store.Endpoints);
@@ -32,7 +34,7 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
         await LoadAsync(entrant, LoadKind.Get, plan.Clients, plan.WarmUp * (1 - PutShareOfWarmUp), cancellationToken);
     }
 
-    /// <summary>Runs each load on each store in every round. Each round begins with another store.</summary>
+    /// <summary>Runs each load on each store in every round. Each round begins with a different store.</summary>
     public async Task<ComparisonReport> RunAsync(
         int rounds, IReadOnlyList<int> callers, CancellationToken cancellationToken)
     {
@@ -71,7 +73,7 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
     private async Task<Measurement> LoadAsync(
         Entrant entrant, LoadKind kind, int clients, TimeSpan duration, CancellationToken cancellationToken)
     {
-        // With one seed, every run would begin with the keys that the previous one left in the caches.
+        // Use a new seed, or every run would begin with the keys that the previous run left in the caches.
         LoadPlan load = plan with { Clients = clients, Duration = duration, WarmUp = TimeSpan.Zero, Seed = ++_seed };
         Task<Measurement> run = kind == LoadKind.Put
             ? entrant.Store.PutAsync(load, cancellationToken)

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>etcd, with all clients at its leader.</summary>
+/// <summary>etcd, with all clients connected to its leader.</summary>
 internal sealed class EtcdContender(IReadOnlyList<DnsEndPoint> members, int connections) : IContender
 {
     private readonly EtcdOptions _options = new([.. members.Select(EndpointList.Text)], EtcdTarget.Leader, connections);

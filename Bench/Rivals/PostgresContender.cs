@@ -5,13 +5,13 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Bench;
 
 /// <summary>PostgreSQL with a synchronous standby. Callers share prepared statements: with 16 rows a statement, 256
-/// callers are 16 connections. Each row counts as one operation, with the latency of its statement.</summary>
+/// callers use 16 connections. Each row counts as one operation, with the latency of its statement.</summary>
 /// <param name="servers">The primary, then its standbys. The user and the database are named <c>bench</c>.</param>
 internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int rowsMax) : IContender, IDisposable
 {
     private const int ConnectionsMax = 256;
 
-    // Free space in each page lets an update leave the index alone.
+    // Free space in each page lets PostgreSQL update a row without updating the index.
     private const string CreateTable =
         "create table if not exists pair (key bytea primary key, value bytea not null) with (fillfactor = 50)";
 
@@ -66,7 +66,7 @@ internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int 
     internal static int RowsOf(LoadPlan plan, int rowsMax) =>
         Enumerable.Range(1, Math.Min(rowsMax, plan.Keys)).Last(rows => plan.Clients % rows == 0);
 
-    /// <summary>Chooses different keys. All statements lock them in the same order, so none can deadlock.</summary>
+    /// <summary>Chooses distinct keys. All statements lock them in the same order, so none can deadlock.</summary>
     internal static byte[][] ChooseKeys(LoadKeys keys, int rows, int connection, long statement)
     {
         var numbers = new SortedSet<int>();

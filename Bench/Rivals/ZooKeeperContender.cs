@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>ZooKeeper, with all clients at its leader. Each key is a node below <c>/bench</c>.</summary>
+/// <summary>ZooKeeper, with all clients connected to its leader. Each key is a node below <c>/bench</c>.</summary>
 /// <param name="connections">How many sessions the callers share.</param>
 internal sealed partial class ZooKeeperContender(IReadOnlyList<DnsEndPoint> members, int connections) : IContender
 {
@@ -42,7 +42,7 @@ internal sealed partial class ZooKeeperContender(IReadOnlyList<DnsEndPoint> memb
     public Task<Measurement> GetAsync(LoadPlan plan, CancellationToken cancellationToken) =>
         RunAsync(plan, async (session, path) =>
         {
-            // A session keeps its order, so the read need not wait for the reply to sync.
+            // A session's requests run in order, so the read need not wait for the reply to sync.
             Task<ZooKeeperReply> sync = session.CallAsync(ZooKeeperMessages.Sync(path));
             ZooKeeperReply read = await session.CallAsync(ZooKeeperMessages.GetData(path));
             (await sync).RequireSuccess();

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>ZooKeeper's requests in its format Jute, without the length and the number that precede each.</summary>
+/// <summary>Encodes requests in ZooKeeper's Jute format, without the leading length and request number.</summary>
 internal static class ZooKeeperMessages
 {
     private const int CreateCode = 1;

@@ -16,7 +16,8 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
     private readonly Task _loops;
     private readonly Lock _lock = new();
 
-    // Invariant: both are written under the lock, so they have the same order. ZooKeeper replies in that order.
+    // Invariant: both queues are written under the lock, so they list requests in the same order. ZooKeeper replies in
+    // that order.
     private readonly Channel<byte[]> _unsent = Channel.CreateUnbounded<byte[]>(new() { SingleReader = true });
     private readonly Queue<TaskCompletionSource<ZooKeeperReply>> _unanswered = new();
     private Exception? _failure;
@@ -61,7 +62,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         int number = 0;
         while (await _unsent.Reader.WaitToReadAsync(_end.Token))
         {
-            await Task.Yield(); // Callers that have just got a reply add their next request first.
+            await Task.Yield(); // Let callers that just got a reply queue their next request first.
             while (_unsent.Reader.TryRead(out byte[]? request))
             {
                 batch.Write(ZooKeeperMessages.Number(sizeof(int) + request.Length));
@@ -89,7 +90,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
             lock (_lock)
             {
                 if (reply.Number != number || _unanswered.Count == 0)
-                    throw new IOException($"ZooKeeper answered request {reply.Number} out of turn.");
+                    throw new IOException($"ZooKeeper answered request {reply.Number} out of order.");
                 _unanswered.Dequeue().SetResult(reply);
             }
         }
