@@ -36,7 +36,7 @@ x-database: &database
     POSTGRES_PASSWORD: change-me
     POSTGRES_DB: raft
   healthcheck: &healthcheck
-    # Checks over TCP, because the server does not answer there while it still creates its database.
+    # Checks over TCP, because the server accepts TCP connections only after it has created its database.
     test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "postgres"]
     interval: 2s
     start_period: 30s
@@ -62,7 +62,7 @@ services:
     <<: *database
     volumes: ["database-3:/var/lib/postgresql/data"]
 
-  # Creates or upgrades the schemas, and ends.
+  # Creates or upgrades the schemas, then exits.
   schema:
     build: *build
     command: ["init-database"]

@@ -34,12 +34,12 @@ services:
       POSTGRES_DB: orleans
     volumes: ["membership:/var/lib/postgresql/data"]
     healthcheck:
-      # Checks over TCP, because the server does not answer there while it still creates its database.
+      # Checks over TCP, because the server accepts TCP connections only after it has created its database.
       test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "postgres", "--dbname", "orleans"]
       interval: 2s
       start_period: 30s
 
-  # Creates or upgrades the schema, and ends.
+  # Creates or upgrades the schema, then exits.
   schema:
     build: *build
     command: ["init-database"]

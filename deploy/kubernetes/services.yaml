@@ -1,4 +1,4 @@
-# Gives each pod its name. Silos must find each other before any of them is ready.
+# Gives each pod its DNS name. Silos must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:

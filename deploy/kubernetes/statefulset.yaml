@@ -19,7 +19,7 @@ spec:
       labels:
         app.kubernetes.io/name: orleans-raft
     spec:
-      # A silo ends within --stop-within plus 20 s.
+      # A silo exits within --stop-within plus 20 s.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -31,7 +31,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # One silo for each machine. Remove this for a trial on fewer than three.
+      # One silo for each machine. Remove this to try the store on fewer than three machines.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -90,7 +90,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # All data is in memory: see Sizing in docs/operating.md. A limit on the processor would delay heartbeats.
+          # All data is in memory: see Sizing in docs/operating.md. A CPU limit would delay heartbeats.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }
