@@ -79,7 +79,7 @@ internal static class StoreClusterExtensions
     public static OperationAnswer Only(this GroupReply reply) =>
         Xunit.Assert.Single(OperationAnswer.ReadAll(reply.Answers.Span));
 
-    /// <summary>Hands a message to a replica as if it came from where its sender is.</summary>
+    /// <summary>Delivers a message to a replica as if it came from the node that hosts the sender.</summary>
     public static void Deliver(this Replica replica, ReplicaId from, RaftMessage message) =>
         replica.Deliver(from, replica.Descriptor.Replicas.First(r => r.Id == from).Node, message);
 

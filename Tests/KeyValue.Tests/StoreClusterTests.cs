@@ -307,11 +307,11 @@ public class StoreClusterTests
             cluster.Nodes[node].FindOwn(First)!, life.Lane));
         life.SecondInstances.Add(younger);
         cluster.RunFor(Seconds(5));
-        // The younger instance needed frames to learn the leader, and the older one needed ticks to notice its fence.
+        // The newer instance needed frames to learn the leader, and the older one needed ticks to notice its fence.
         Assert.Equal(cluster.Leader(), younger.Leader);
         Assert.Equal(cluster.ReplicaOn(cluster.Leader()).Status.Commit, younger.Status.Commit);
         Assert.NotNull(older.StopReason);
-        // The younger instance gets ticks too: once it is isolated, it begins to campaign.
+        // The newer instance gets ticks too: once it is isolated, it begins to campaign.
         cluster.Isolate(node);
         cluster.RunFor(Seconds(5));
         Assert.Equal("pre-candidate", younger.Status.Role);

@@ -8,7 +8,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests a client whose gateways take calls and never answer.</summary>
+/// <summary>Tests a client whose gateways accept calls and never answer.</summary>
 public sealed class ConnectionTests
 {
     private readonly List<long> _keys = [];

@@ -7,7 +7,8 @@ namespace Orleans.Raft.KeyValue.Tests.Api;
 /// </summary>
 public sealed class ContractTests
 {
-    private static readonly byte[]? s_nothing = Environment.TickCount64 >= 0 ? null : []; // Unknown to the compiler.
+    // Always null, but the compiler cannot know that.
+    private static readonly byte[]? s_nothing = Environment.TickCount64 >= 0 ? null : [];
 
     private readonly IKeyValueStore _store = new MemoryStore();
 

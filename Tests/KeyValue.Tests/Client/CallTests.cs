@@ -8,7 +8,9 @@ namespace Orleans.Raft.KeyValue.Tests.Client;
 /// <summary>Tests how calls end: by deadlines, cancellation, limits and invalid arguments.</summary>
 public class CallTests
 {
-    /// <summary>As MIT lab 3A asks: a call waits for disks and messages, not for the next heartbeat or tick.</summary>
+    /// <summary>
+    /// As MIT lab 3A requires, a call waits only for disks and messages, not for the next heartbeat or tick.
+    /// </summary>
     [Fact]
     public void A_thousand_calls_in_a_row_take_less_than_33_ms_each()
     {
@@ -201,7 +203,7 @@ public class CallTests
             StoreCluster.Start(new StoreClusterOptions { Replica = new ReplicaOptions { MaxPendingBytes = 10_000 } });
         Replica leader = cluster.ReplicaOn(cluster.Leader());
         SessionId session = cluster.OpenSession(leader, 60_000);
-        // A single request may exceed the bound, and frees all its room afterwards.
+        // A single request may exceed the limit. Its bytes no longer count once it has been answered.
         for (ulong i = 1; i <= 2; i++)
             Assert.Equal(GroupReplyStatus.Answered,
                 cluster.Execute(leader, PutOf(session, i, "k", new string('v', 20_000))).Status);

@@ -14,14 +14,14 @@ public sealed class ConvoyTests
     public ConvoyTests() => _convoy = new Convoy(_time);
 
     [Fact]
-    public void A_lane_that_travels_alone_never_waits()
+    public void A_lane_that_sends_alone_never_waits()
     {
         _convoy.Depart("a");
         Assert.True(_convoy.ReturnAsync("a").IsCompleted);
     }
 
     [Fact]
-    public void Lanes_that_left_together_leave_together_again()
+    public void Lanes_that_sent_together_send_together_again()
     {
         Depart("a", "b", "c");
         _time.Advance(Milliseconds(5));
@@ -34,7 +34,7 @@ public sealed class ConvoyTests
     }
 
     [Theory]
-    [InlineData(5.2, 11)] // Whole milliseconds.
+    [InlineData(5.2, 11)] // The wait is rounded up to whole milliseconds.
     [InlineData(0.1, 1)]
     public void A_lane_waits_at_most_twice_its_own_round_trip(double away, double wait)
     {
@@ -48,7 +48,7 @@ public sealed class ConvoyTests
     }
 
     [Fact]
-    public void A_lane_that_keeps_being_late_travels_alone_for_longer_each_time()
+    public void A_lane_that_keeps_being_late_is_left_out_of_convoys_for_longer_each_time()
     {
         int[] alone = [1, 2, 4, 8, 16, 32, 32];
         foreach (int departures in alone)
@@ -62,7 +62,7 @@ public sealed class ConvoyTests
             }
         }
 
-        // Being on time once resets its lateness.
+        // Being on time once resets the lane's lateness.
         Depart("a", "late");
         Task together = _convoy.ReturnAsync("a");
         Assert.False(together.IsCompleted);
@@ -128,7 +128,7 @@ public sealed class ConvoyTests
     }
 
     [Fact]
-    public void A_lane_that_leaves_while_others_wait_belongs_to_the_next_convoy()
+    public void A_lane_that_sends_while_others_wait_belongs_to_the_next_convoy()
     {
         Depart("a", "b");
         _time.Advance(Milliseconds(5));
@@ -146,7 +146,7 @@ public sealed class ConvoyTests
     }
 
     [Fact]
-    public void A_lane_that_left_later_and_returns_sooner_waits_like_the_others()
+    public void A_lane_that_sent_later_and_is_answered_sooner_waits_like_the_others()
     {
         Depart("a", "b");
         _time.Advance(Milliseconds(5));
@@ -176,7 +176,7 @@ public sealed class ConvoyTests
     [InlineData(Convoy.LeastCalls, true, false)]
     [InlineData(Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
     [InlineData(Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
-    public void A_busy_clients_batches_to_several_groups_leave_together(int writes, bool isRemote, bool leavesAlone)
+    public void A_busy_client_sends_its_batches_to_several_groups_together(int writes, bool isRemote, bool leavesAlone)
     {
         var client = new Held(isRemote);
         List<Running<bool>> other = client.Write("z", writes);

@@ -184,7 +184,7 @@ public class ExactlyOnceTests
         KvClient client = cluster.CreateClient();
         cluster.Run(() => client.PutAsync(Bytes.Of("k"), new byte[1 << 20]));
         TimeSpan start = cluster.Time.Now;
-        // Four answers with this value fill the session's room for answers.
+        // Four answers with this value reach the session's size limit for kept answers.
         Running<CompareAndSetResult>[] mismatches = [.. Enumerable.Range(0, Effort.Of(40, thorough: 100)).Select(_ =>
             cluster.Begin(() => client.CompareAndSetAsync(Bytes.Of("k"), null, Bytes.Of("v"))))];
         cluster.RunUntil(() => mismatches.All(m => m.HasEnded), Seconds(10), "all ended");
@@ -193,7 +193,7 @@ public class ExactlyOnceTests
     }
 
     [Fact]
-    public void More_calls_than_the_sessions_window_all_get_their_turn()
+    public void Calls_beyond_the_session_window_all_complete_eventually()
     {
         StoreCluster cluster =
             StoreCluster.Start(new StoreClusterOptions { Limits = new StoreLimits { SessionWindow = 4 } });

@@ -12,7 +12,8 @@ namespace Orleans.Raft.KeyValue.Tests.Client;
 public sealed class NullArrayTests
 {
     private static readonly byte[] s_key = [1];
-    private static readonly byte[]? s_nothing = s_key.Length == 1 ? null : s_key; // Not known when this is compiled.
+    // Always null, but the compiler cannot know that.
+    private static readonly byte[]? s_nothing = s_key.Length == 1 ? null : s_key;
     private static readonly byte[] s_bytes = [7, 7];
     private static readonly byte[] s_empty = [];
 
@@ -119,7 +120,7 @@ public sealed class NullArrayTests
     }
 
     [Fact]
-    public void A_value_that_must_be_there_is_refused_if_it_is_null()
+    public void A_required_value_is_refused_if_it_is_null()
     {
         IKeyValueStore store = _client;
         _cluster.Run(() => store.PutAsync(s_key, s_bytes));

@@ -46,7 +46,7 @@ public class ScanTests
     }
 
     [Fact]
-    public void The_deadline_of_a_scan_bounds_each_wait_for_a_row_and_not_the_whole()
+    public void The_deadline_of_a_scan_limits_each_wait_for_a_row_and_not_the_whole_scan()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 4, Limits = Limits });
         var connection = new WrappedConnection(cluster);

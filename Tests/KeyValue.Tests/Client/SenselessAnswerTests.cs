@@ -24,7 +24,7 @@ public sealed class SenselessAnswerTests
     }
 
     [Fact]
-    public void A_write_whose_every_session_is_said_to_have_expired_is_not_repeated_at_once()
+    public void A_write_is_not_retried_at_once_if_every_session_is_reported_as_expired()
     {
         var connection = new SameAnswer(AnswerStatus.SessionExpired);
         Assert.IsAssignableFrom<KeyValueException>(Run(connection,

@@ -145,7 +145,7 @@ public sealed class TransactionCallTests
         }
         Assert.Equal(1, cluster.Run(() => client.ReadAsync("a"))!.Version);
         Assert.True(cluster.Run(() => client.PutAsync("a", "x", ifVersion: 1)).Applied);
-        // The level survives a restart, even without a controller to announce it.
+        // The feature level survives a restart, even without a controller to announce it.
         foreach (NodeName name in cluster.Names) cluster.CrashNode(name, CrashLoss.Everything);
         foreach (NodeName name in cluster.Names) cluster.StartNode(name);
         cluster.WaitForLeader();

@@ -30,7 +30,7 @@ public sealed class AdministrationServerTests
     }
 
     [Fact]
-    public void A_split_is_ordered_and_one_at_a_boundary_refused_unless_it_is_a_repetition()
+    public void A_split_is_ordered_but_refused_at_an_existing_boundary_unless_it_is_a_retry()
     {
         Begin(nodes: 3);
         var split = new SplitRequest(Bytes.Of("c"));
@@ -56,7 +56,7 @@ public sealed class AdministrationServerTests
     }
 
     [Fact]
-    public void Groups_are_added_by_dividing_the_largest_and_those_without_data_in_the_middle_of_their_range()
+    public void Adding_groups_splits_the_largest_ones_and_splits_empty_ones_in_the_middle_of_their_range()
     {
         Begin(nodes: 3);
         Report(2, "m", "", 1, bytes: 5000, keys: 50);
@@ -250,7 +250,7 @@ public sealed class AdministrationServerTests
     }
 
     [Fact]
-    public void A_node_that_a_move_takes_a_replica_from_has_room_for_another()
+    public void Moving_a_replica_off_a_node_makes_room_for_another()
     {
         Begin(nodes: 5);
         Assert.Equal(UnderWay, Serve(new DrainNodeRequest(Node(1))).Status);
@@ -291,7 +291,7 @@ public sealed class AdministrationServerTests
     }
 
     [Fact]
-    public void Balance_is_switched_and_says_what_it_does()
+    public void Balancing_can_be_switched_and_reports_its_activity()
     {
         Begin(nodes: 4);
         Require(Done, "off", new SwitchBalanceRequest(On: false));

@@ -57,7 +57,7 @@ public sealed class ControlFrameTests
         Assert.Equal(Messages["reply"], read);
     }
 
-    /// <summary>Version 0.1.0 reads messages to their end and refuses what follows.</summary>
+    /// <summary>Version 0.1.0 refuses a message that has extra bytes after the fields it knows.</summary>
     [Fact]
     public void Levels_are_encoded_so_that_older_nodes_can_read_the_report()
     {
@@ -65,7 +65,7 @@ public sealed class ControlFrameTests
         byte[] frame = ControlFrame.Encode(Address, report with { Level = 1 });
         ControlFrame.TryDecode(frame, out _, out ControlMessage? read);
         Assert.Equal((1, report.MergeTroubles.Count), (((NodeReport)read!).Level, ((NodeReport)read).MergeTroubles.Count));
-        // Older nodes see the level as trouble with an unknown merge.
+        // The feature level is encoded as a MergeTrouble, so older nodes read it as a problem with an unknown merge.
         Assert.Equal(frame, ControlFrame.Encode(Address, report with
         {
             MergeTroubles = [.. report.MergeTroubles, new MergeTrouble(new(ulong.MaxValue), "1")],
@@ -106,7 +106,7 @@ public sealed class ControlFrameTests
     }
 
     [Fact]
-    public void A_chunk_that_is_larger_than_chunks_may_be_is_refused()
+    public void An_oversized_chunk_is_refused()
     {
         var part = (MergePart)Messages["part"];
         foreach ((int bytes, FrameStatus status) in new[] { (0, FrameStatus.Ok), (1, FrameStatus.Malformed) })

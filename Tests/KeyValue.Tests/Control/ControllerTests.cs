@@ -493,8 +493,8 @@ public sealed class ControllerTests
     }
 
     /// <summary>
-    /// The leftover replicas of a merged group may still count on a replica of the lost disk, and its parent's log may
-    /// name that replica.
+    /// The leftover replicas of a merged group may still treat a replica on the lost disk as a member. The log of the
+    /// group's parent may also name that replica.
     /// </summary>
     [Fact]
     public void A_replacement_disk_does_not_recreate_a_lost_replica_of_a_merged_group()
@@ -537,8 +537,8 @@ public sealed class ControllerTests
     }
 
     /// <summary>
-    /// A candidate of a group unknown to the controller may ask for the vote of a replica that already voted on an
-    /// earlier disk.
+    /// In a group that the controller does not know, a candidate may request a vote from a replica that already voted
+    /// before its disk was replaced.
     /// </summary>
     [Fact]
     public void An_empty_replica_votes_only_in_groups_that_are_newer_than_its_disk()
@@ -555,7 +555,8 @@ public sealed class ControllerTests
         cluster.RunFor(Seconds(3));
         cluster.StartNode(lost);
         cluster.RunUntil(() => cluster.IsFormed(lost), Seconds(20), "it has joined");
-        Assert.False(cluster.Nodes[lost].MayVoteFromNothing(new GroupId(3))); // It has not been told yet.
+        // The node has not yet been told which groups are newer than its disk.
+        Assert.False(cluster.Nodes[lost].MayVoteFromNothing(new GroupId(3)));
         cluster.RunFor(Seconds(3));
 
         RequireGuarded();

@@ -79,8 +79,10 @@ public sealed class MergeControlTests
 
     public static TheoryData<ulong> Seeds => [1, 3];
 
-    /// <summary>Groups are merged and split again and again while clients append, read and scan: nothing is lost, nothing
-    /// is there twice, and no call fails.</summary>
+    /// <summary>
+    /// Groups are merged and split repeatedly while clients append, read and scan. Nothing may be lost or duplicated,
+    /// and no call may fail.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Merges_under_load_lose_and_duplicate_nothing(ulong seed) => RunLoad(seed, (_, _) => { });
@@ -173,11 +175,11 @@ public sealed class MergeControlTests
     }
 
     /// <summary>
-    /// Only the target's log decides. While it cannot be written, the source waits and reports that. Afterwards the
-    /// source serves again, and neither side loses data.
+    /// Only the target's log decides the outcome of a merge. While that log cannot be written, the source waits and
+    /// reports that. Afterwards the source serves again, and neither side loses data.
     /// </summary>
     [Fact]
-    public void Without_a_majority_of_the_target_the_source_waits_and_goes_on_when_it_has_one()
+    public void The_source_waits_until_the_target_has_a_majority_again()
     {
         (StoreCluster cluster, NodeName[] lost) = StartApart();
         KvClient client = cluster.CreateClient(new KvClientOptions { Timeout = Seconds(120) });

@@ -26,7 +26,7 @@ public sealed class MergeProcessTests
         Require(MergeAction.OrderMerge, "asked", Running, Fine with { Source = Nothing with { Frozen = Id } });
         Require(MergeAction.NoteTaken, "g2 has taken g1", Running, Fine with { Target = Taken });
         Require(MergeAction.NoteAbandoned, "given it up", Running, Fine with { Target = GivenUp });
-        // A completed takeover outweighs any trouble.
+        // A completed takeover takes precedence over any reported problem.
         Require(MergeAction.NoteTaken, "taken", Running, Fine with { Target = Taken, Trouble = "too large" });
         Require(MergeAction.NoteTaken, "taken", Running, Fine with { Target = Taken, SourceLeader = null, TargetLeader = null });
     }
@@ -72,7 +72,10 @@ public sealed class MergeProcessTests
         Assert.Equal(Done, world.Ask());
     }
 
-    /// <summary>The central property, under lost, duplicated and late messages and changing controllers.</summary>
+    /// <summary>
+    /// Checks the main safety property of merges while messages are lost, duplicated and delayed, and controllers
+    /// change.
+    /// </summary>
     [Theory]
     [InlineData(0.1)]
     [InlineData(0.4)]
@@ -92,8 +95,8 @@ public sealed class MergeProcessTests
     }
 
     /// <summary>
-    /// A merge ends by writing several rows. Only the first may be written, because more than a thousand rows are split
-    /// into two writes.
+    /// A merge ends by writing several rows. It is possible that only the first few are stored, because a change of
+    /// more than a thousand rows is split into two writes.
     /// </summary>
     [Theory]
     [InlineData(0)]

@@ -157,7 +157,7 @@ public sealed class MetaRegistryTests
         ReplicaSighting[] others =
         [
             lost with { Replica = new ReplicaId(1) }, // A member.
-            lost with { ConfigVersion = 9 },          // Its configuration is just as new.
+            lost with { ConfigVersion = 9 },          // Its configuration is as new as the group's.
             lost with { Replica = new ReplicaId(8) }, // It may have been added since the last report.
             lost with { Group = new GroupId(55) },    // An unknown group.
         ];
@@ -166,7 +166,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_replica_whose_id_went_to_another_node_is_told_to_go_although_it_knows_no_configuration()
+    public void A_replica_whose_id_went_to_another_node_is_told_to_leave_although_it_knows_no_configuration()
     {
         Tell(0, Group(1, "", "", 1, 9));
         var undone = new ReplicaSighting(First, new ReplicaId(2), 0);
@@ -195,7 +195,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_group_that_was_merged_is_gone_for_good()
+    public void A_merged_group_never_reappears()
     {
         Tell(0, Group(1, "", "m", 2, 1));
         Tell(1, Group(2, "m", "", 2, 1));

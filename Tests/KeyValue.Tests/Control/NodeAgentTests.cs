@@ -49,7 +49,7 @@ public sealed class NodeAgentTests
     }
 
     [Fact]
-    public void A_node_that_was_removed_notes_it()
+    public void A_removed_node_records_its_removal()
     {
         MakeAgent().Receive(new("node-1"), new Dismissal([]));
         Assert.True(_node.IsDismissed);

@@ -38,7 +38,7 @@ public sealed class RowMarkTests
     }
 
     [Fact]
-    public void A_map_without_deadlines_has_nothing_due_and_looks_at_nothing()
+    public void A_map_without_deadlines_finds_nothing_due_without_searching()
     {
         var map = new OrderedMap();
         for (int i = 0; i < 1000; i++) map.Set(Bytes.Of($"{i}"), [1], new RowMark(5));
@@ -61,7 +61,7 @@ public sealed class RowMarkTests
     }
 
     [Fact]
-    public void Deadlines_move_with_the_time_of_another_group_and_stay_deadlines()
+    public void Deadlines_are_shifted_to_another_groups_time_and_remain_set()
     {
         var map = new OrderedMap();
         map.Set("a"u8, [], new RowMark(1, 100));

@@ -1,6 +1,9 @@
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>Keys that differ in their first byte, and then only in or after the bytes that a node caches.</summary>
+/// <summary>
+/// Tests keys that differ in their first byte and then have a common part. Their next difference lies within or after
+/// the bytes that a tree node caches.
+/// </summary>
 public sealed class SimilarKeyTests
 {
     [Theory]

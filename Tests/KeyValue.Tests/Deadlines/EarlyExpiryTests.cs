@@ -14,7 +14,7 @@ public sealed class EarlyExpiryTests
     [InlineData(0.2)]
     [InlineData(0.5)]
     [InlineData(0.8)]
-    public void A_row_keeps_its_time_when_it_is_merged_into_a_group_without_sessions(double delay)
+    public void A_row_keeps_its_time_to_live_when_it_is_merged_into_a_group_without_sessions(double delay)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {

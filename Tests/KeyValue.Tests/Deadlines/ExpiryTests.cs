@@ -41,7 +41,7 @@ public sealed class ExpiryTests
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
-        // The last time in the log, which was written for sessions, is now old.
+        // The session of this put makes the group log its time. The pause then makes that logged time stale.
         cluster.Put(client, "x", "1");
         cluster.RunFor(Seconds(10));
         Running<bool>[] leases = [.. new[] { "a", "b", "y", "z" }.Select((key, i) =>
@@ -115,7 +115,7 @@ public sealed class ExpiryTests
         KvClient client = cluster.CreateClient();
         cluster.Run(() => client.PutAsync("lease", "1", Seconds(2)));
         TimeSpan end = cluster.Time.Now + Seconds(2);
-        // The leader gives up long before the row is due.
+        // The isolated leader steps down long before the row expires.
         cluster.RunFor(Seconds(0.2));
         foreach (NodeName name in cluster.Names) cluster.Isolate(name);
         cluster.RunFor(Seconds(4));

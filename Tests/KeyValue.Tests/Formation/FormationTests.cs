@@ -227,8 +227,8 @@ public class FormationTests
     }
 
     /// <summary>
-    /// The misconfigured node makes up half of its own two-node plan. The node that it meets must keep running,
-    /// although the nodes that share the correct plan are not up yet.
+    /// The misconfigured node plans a cluster of two nodes, so it alone is half of that plan. The other node in its
+    /// plan must keep running, although the remaining nodes with the correct plan are not up yet.
     /// </summary>
     [Fact]
     public void A_node_configured_for_fewer_nodes_stops_none_of_the_others()
@@ -404,7 +404,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void Strangers_damaged_and_foreign_formation_frames_change_nothing()
+    public void Damaged_or_foreign_formation_frames_and_those_from_unknown_nodes_change_nothing()
     {
         StoreCluster cluster = StoreCluster.Start();
         StoreNode node = cluster.Nodes[cluster.Names[0]];

@@ -126,7 +126,7 @@ public sealed class OldCopyTests
     }
 
     /// <summary>
-    /// The copy knows of no other node, so it would lead its groups apart from the rest of the cluster.
+    /// The copy knows of no other node, so it would lead its groups independently of the rest of the cluster.
     /// </summary>
     [Fact]
     public void A_copy_from_a_single_node_cluster_is_detected_by_nodes_that_joined_later()
@@ -217,7 +217,7 @@ public sealed class OldCopyTests
         Assert.Equal("2", cluster.Get(client, "A"));
     }
 
-    /// <summary>The others may be gone for good, and none of them has its data.</summary>
+    /// <summary>The other nodes may never return, and none of them holds a copy of this node's data.</summary>
     [Fact]
     public void A_node_serves_alone_if_each_group_has_one_replica()
     {
@@ -266,7 +266,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void A_node_goes_back_to_the_first_version_and_forward_again_and_its_older_copies_are_still_refused()
+    public void Old_copies_are_still_refused_after_a_downgrade_to_the_first_version_and_another_upgrade()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -275,7 +275,7 @@ public sealed class OldCopyTests
         {
             cluster.Put(client, "k", $"{round}");
             cluster.RunFor(Seconds(2));
-            // Version 0.1.0 writes the record without the lives.
+            // Version 0.1.0 writes the formation record without the folder histories.
             StoreNode node = cluster.Nodes[N3];
             cluster.Run(() => node.Storage.RewriteFormationAsync(node.Formation.Encode()).AsTask());
             cluster.CrashNode(N3);
@@ -313,12 +313,12 @@ public sealed class OldCopyTests
     }
 
     [Theory]
-    [InlineData(1, 10, true)] // Exactly what the folder had written when that life ended.
+    [InlineData(1, 10, true)] // Exactly the amount that the folder had written when that run of the node ended.
     [InlineData(1, 11, false)]
     [InlineData(2, 20, true)]
     [InlineData(2, 21, false)]
-    [InlineData(3, 99, true)] // A late report about the current life.
-    [InlineData(4, 1, false)] // A life that the folder does not remember.
+    [InlineData(3, 99, true)] // A late report about the current run.
+    [InlineData(4, 1, false)] // A run that the folder does not remember.
     public void A_folder_is_an_old_copy_if_it_lacks_writes_that_others_know_of(
         ulong life, ulong written, bool remembers)
     {
@@ -335,7 +335,7 @@ public sealed class OldCopyTests
     [InlineData(2 * FolderHistory.MostLives)]
     public void A_folder_is_not_taken_for_an_old_copy_however_often_its_node_restarted_unseen(int lives)
     {
-        // Each life writes at least the record of its start.
+        // Each run writes at least the record of its start.
         var known = new FolderLife(Id: 1, Written: 10);
         var own = new List<FolderLife> { new(Id: 1, Written: 9) };
         for (int i = 0; i < lives; i++) own.Add(new FolderLife((ulong)i + 2, Written: 10 + (ulong)i));

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
 /// <summary>
 /// Checks the bounds of MIT's lab 2 on the whole store, with three nodes and a heartbeat every 100 ms. A request and
-/// its reply count as two messages here but as one RPC there, so these bounds are stricter.
+/// its reply count as two messages here but as one RPC in the lab, so these bounds are stricter.
 /// </summary>
 public class MitBoundsTests(ITestOutputHelper output)
 {

@@ -126,7 +126,7 @@ public sealed class MitShardTests
         cluster.Administer(new SwitchBalanceRequest(On: true));
         foreach (NodeName node in cluster.Names.Take(2)) cluster.Complete(new DrainNodeRequest(node));
         cluster.WaitUntilEven();
-        // Each of the two held one replica of every group, and of the meta group.
+        // Each of the two leaving nodes held one replica of every group, and of the meta group.
         int must = 2 * (Groups + 1);
         int moved = cluster.GroupIds().Append(GroupId.Meta).Sum(g => (int)cluster.DescriptorOf(g).HighestReplica.Value - 3);
         Assert.InRange(moved, must, must + 2);

@@ -5,7 +5,9 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
-/// <summary>One group on all nodes, and clients that are cut off from nodes one by one.</summary>
+/// <summary>
+/// One group on all nodes. Each client has its own connection, which can be cut off from individual nodes.
+/// </summary>
 internal class SharedKey
 {
     private readonly SuiteConnection[] _connections;

@@ -14,7 +14,8 @@ public class SilentGroupTests
     public void Idle_groups_send_nothing_but_one_frame_per_pair_of_nodes_and_interval()
     {
         StoreCluster cluster = Asleep();
-        // After their last write, nodes record each other's folders once more and say so.
+        // After the last write, the nodes record the state of each other's folders once more and exchange messages
+        // about it. Wait until that is over.
         cluster.RunFor(Seconds(5));
         int liveness = 0, others = 0;
         cluster.Network.Filter = (_, _, frame) =>
@@ -108,7 +109,7 @@ public class SilentGroupTests
     }
 
     [Fact]
-    public void A_session_expires_over_a_silence_when_the_group_wakes()
+    public void A_session_that_timed_out_while_its_group_was_silent_expires_when_the_group_wakes()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {

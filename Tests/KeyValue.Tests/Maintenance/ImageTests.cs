@@ -56,7 +56,7 @@ public sealed class ImageTests
     }
 
     [Fact]
-    public void An_image_outlasts_writes_a_split_its_leader_and_a_slow_reader()
+    public void An_image_survives_writes_a_split_the_loss_of_its_leader_and_a_slow_reader()
     {
         var two = new HeldCommit(resolves: false);
         StoreCluster cluster = two.Cluster;

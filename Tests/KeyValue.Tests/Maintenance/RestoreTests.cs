@@ -18,7 +18,7 @@ public sealed class RestoreTests
            select new BackupRow(family, Bytes.Of($"{letter}{number}"), new byte[8000 + number], number, 0),
     ];
 
-    // Small pages end between the families of one key.
+    // The pages are so small that a page can end between two column families of the same key.
     private readonly StoreCluster _cluster =
         StoreCluster.Start(new StoreClusterOptions { Groups = 2, Limits = new() { ScanPageBytes = 20_000 } });
 
@@ -120,7 +120,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    public void Registrations_and_locks_stay_those_of_the_new_cluster()
+    public void A_restore_leaves_the_registrations_and_locks_of_the_new_cluster_unchanged()
     {
         _cluster.Put(_cluster.CreateClient(), "~orleans/leaders/a", "new");
         Restore("first",
@@ -151,7 +151,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    public void A_row_whose_time_only_ran_down_is_no_change()
+    public void A_row_does_not_count_as_changed_because_its_time_to_live_has_run_down()
     {
         BackupRow[] before = [.. "abc".Select(key => Row($"{key}") with { TimeToLiveMilliseconds = 9000 })];
         BackupRow[] after = [before[0] with { TimeToLiveMilliseconds = 5100 }, before[1]];

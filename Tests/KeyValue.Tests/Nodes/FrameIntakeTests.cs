@@ -64,7 +64,7 @@ public class FrameIntakeTests
     }
 
     [Fact]
-    public void A_frame_damaged_anywhere_is_refused_or_means_nothing()
+    public void A_frame_damaged_anywhere_is_refused_or_has_no_effect()
     {
         Term before = _node.Find(First)!.Status.Term;
         byte[] frame = Frame(_record.Cluster, _peer, _self, Right);

@@ -34,7 +34,7 @@ public sealed class BalanceTests
 
     /// <summary>TinyKV TestBalance3C: a difference of one is left alone.</summary>
     [Fact]
-    public void Nothing_moves_unless_it_improves()
+    public void Nothing_moves_unless_it_improves_the_balance()
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
         world.Add(1, 10, 1, 2, 3);
@@ -78,7 +78,7 @@ public sealed class BalanceTests
     }
 
     [Fact]
-    public void Balance_that_is_switched_off_moves_nothing_but_repairs_go_on()
+    public void With_balancing_off_nothing_moves_but_repairs_continue()
     {
         PlacementWorld world = new PlacementWorld(Options) { IsBalanceOn = false }.WithNodes(5);
         for (uint id = 1; id <= 4; id++) world.Add(id, 10, 1, 2, 3);

@@ -104,7 +104,7 @@ public sealed class MergeTests
             OperationsPerSecond = Options.SplitOperationsPerSecond + 1,
             LoadSplitKey = [7],
         };
-        // One of its nodes is gone, and another leads two groups more than it has to.
+        // One of the group's nodes is gone, and another leads two groups more than it has to.
         ModelNode[] nodes = [new(Name(1), SilentFor: Options.GoneAfter), new(Name(2)), new(Name(3)), new(Name(4))];
         Assert.DoesNotContain(PlacementController.Decide(new ClusterModel(nodes, [merging]), Options),
             decision => decision.Group == merging.Group);

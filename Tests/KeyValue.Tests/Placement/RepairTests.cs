@@ -104,7 +104,7 @@ public sealed class RepairTests
         world.Silence(4, Options.SuspectAfter);
         RemoveReplicaDecision first = Assert.IsType<RemoveReplicaDecision>(Assert.Single(world.Decide()));
         Assert.NotEqual(new ReplicaId(4), first.Replica);
-        // The leader does not hear the third either, so only a silent replica may be removed.
+        // Now the leader does not hear from r3 either, so only an unresponsive replica may be removed.
         ClusterModel model = world.Model();
         ModelGroup group = model.Groups[0];
         model = model with
@@ -176,7 +176,7 @@ public sealed class RepairTests
     }
 
     [Fact]
-    public void A_learner_whose_node_is_gone_goes_and_its_move_is_given_up()
+    public void A_learner_whose_node_is_gone_is_removed_and_its_move_is_abandoned()
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
         WorldGroup group = world.Add(1, 10, 1, 2, 3);

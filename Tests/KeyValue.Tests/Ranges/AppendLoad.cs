@@ -4,8 +4,10 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Ranges;
 
-/// <summary>Clients that append to keys of their own, read and scan, whatever happens to the groups: no call may fail, and
-/// every append is there once and in order.</summary>
+/// <summary>
+/// Clients that append to their own keys, read and scan. Whatever happens to the groups, no call may fail, and every
+/// append must appear once and in order.
+/// </summary>
 internal sealed class AppendLoad
 {
     private readonly StoreCluster _cluster;

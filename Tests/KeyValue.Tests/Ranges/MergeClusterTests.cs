@@ -89,7 +89,7 @@ public sealed class MergeClusterTests
         cluster.RunFor(Seconds(5));
         Assert.DoesNotContain(waiting, call => call.HasEnded);
         cluster.Put(client, "a", "2");
-        // None of that went through the log.
+        // None of the waiting calls was committed to the frozen group's log.
         Assert.Equal(before, leader.Status.Commit);
         Assert.Equal(MergeStatus.Done, cluster.Run(() => cluster.ReplicaOn(cluster.Leader()).AbandonAsync(M1)).Status);
         Assert.Equal(MergeStatus.Done, cluster.Run(() => cluster.ReplicaOn(cluster.Leader(Second), Second).ThawAsync(M1)).Status);
@@ -275,7 +275,7 @@ public sealed class MergeClusterTests
     /// old keys need not be the group that has its sessions.
     /// </summary>
     [Fact]
-    public void A_write_with_a_lost_answer_is_retried_at_the_heir_and_not_at_the_owner_of_the_old_keys()
+    public void A_write_with_a_lost_answer_is_retried_at_the_group_with_its_session_not_the_owner_of_the_old_keys()
     {
         StoreCluster cluster = StartSplit(1);
         var connection = new WrappedConnection(cluster);

@@ -48,7 +48,7 @@ public sealed class SplitClusterTests
     }
 
     [Fact]
-    public void A_new_group_survives_its_leader_although_a_member_was_brought_past_the_split_by_a_snapshot()
+    public void A_new_group_survives_losing_its_leader_although_a_member_skipped_the_split_by_a_snapshot()
     {
         StoreCluster cluster = Start(1, logBytes: 1 << 12);
         KvClient client = cluster.CreateClient();
@@ -461,7 +461,7 @@ public sealed class SplitClusterTests
         load.Check();
         GroupId[] alive = [.. cluster.Nodes.Values.SelectMany(n => n.Replicas).Select(r => r.Group).Distinct()];
         RequireEqual(cluster, alive);
-        Assert.True(alive.Length >= 4 && load.Answered > 300, $"{alive.Length} groups, {load.Answered} calls: no test");
+        Assert.True(alive.Length >= 4 && load.Answered > 300, $"{alive.Length} groups, {load.Answered} calls: too few");
         RangeMap map = cluster.Nodes.Values.First().Ranges;
         Assert.Equal(alive.Order(), map.Groups.Select(group => group.Group).Order());
     }

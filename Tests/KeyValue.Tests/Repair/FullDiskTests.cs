@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Repair;
 
-/// <summary>Three nodes and two groups. The disk of the node that leads neither is small.</summary>
+/// <summary>Runs three nodes and two groups. The node that leads neither group has a small disk.</summary>
 public sealed class FullDiskTests
 {
     private const long DiskBytes = 4 << 20;

@@ -70,7 +70,7 @@ public sealed class RandomRecoveryTests
         cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(12)));
     }
 
-    /// <summary>Keeps the messages of about half of the groups from a node.</summary>
+    /// <summary>Drops the messages to a node for about half of the groups.</summary>
     private static void HoldBack(StoreCluster cluster, NodeName node, Random random)
     {
         int groups = random.Next();
@@ -82,7 +82,7 @@ public sealed class RandomRecoveryTests
                 if (((groups >> (int)address.Group.Value) & 1) == 1) return false;
             return true;
         };
-        // Followers of a silent leader would not notice that it is cut off.
+        // Restart the node, because the followers of a silent leader would not notice that it is cut off.
         cluster.CrashNode(node);
         cluster.StartNode(node);
     }

@@ -15,7 +15,7 @@ public sealed class RecoveryTests
     [InlineData(SimulatedStorage.Disks, false)]
     [InlineData(SimulatedStorage.Disks, true)]
     [InlineData(SimulatedStorage.Databases, true)]
-    public void The_last_of_three_nodes_goes_on_and_new_nodes_make_the_groups_whole(
+    public void The_last_of_three_nodes_continues_and_new_nodes_restore_full_replication(
         SimulatedStorage storage, bool restarts)
     {
         StoreCluster cluster = Start(storage: storage);

@@ -56,8 +56,8 @@ public class DatabaseStallTests
     }
 
     /// <summary>
-    /// The leader is cut off. With its own disk, its lease proves that nobody else leads. A database, however, may have
-    /// been opened by a new leader.
+    /// The leader is cut off. If it stores its data on its own disk, its lease proves that no other replica leads. If
+    /// it uses a database, a new leader may have opened that database.
     /// </summary>
     [Theory]
     [InlineData(SimulatedStorage.Disks, true)]

@@ -77,7 +77,7 @@ public class FencingTests
 
         Assert.All(replies, reply => Assert.NotEqual(GroupReplyStatus.Answered, reply.Result.Status));
         Assert.Equal(0, frames);
-        // By now the node itself has recorded the other folders once: one write and one flush.
+        // The node itself has recorded the state of the other nodes' folders once, with one write and one flush.
         Assert.Equal(operations + 2, cluster.Disks[node].Operations);
         Assert.NotNull(fenced.StopReason);
     }
@@ -104,7 +104,7 @@ public class FencingTests
     }
 
     [Fact]
-    public void A_fenced_leader_has_no_lease_although_its_followers_still_keep_it()
+    public void A_fenced_leader_has_no_lease_although_its_followers_still_honour_it()
     {
         StoreCluster cluster = StoreCluster.Start();
         cluster.Put(cluster.CreateClient(), "k", "v");
@@ -126,7 +126,7 @@ public class FencingTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Younger_instances_hold_all_that_was_acknowledged(ulong seed)
+    public void Newer_instances_hold_everything_that_was_acknowledged(ulong seed)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {

@@ -353,7 +353,7 @@ public class ReplicaLifeTests
     public void A_replica_that_holds_nothing_makes_way_for_the_next_one_of_its_group()
     {
         StoreCluster cluster = StartWithUndoneAddition(frame => !LeadershipTests.Carries<SnapshotChunk>(frame));
-        // After a restart, the empty replica no longer knows which leader wrote to it.
+        // After a restart, the empty replica no longer knows which leader contacted it.
         cluster.CrashNode(N4);
         cluster.StartNode(N4);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(N4, out StoreNode? node) && node.Find(First) is not null,

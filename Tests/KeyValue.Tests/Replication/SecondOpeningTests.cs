@@ -7,7 +7,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
 /// <summary>
-/// A node is believed dead and its database slot is opened elsewhere, but the node keeps running. These tests run the
+/// A node is presumed dead and its database slot is opened elsewhere, but the node keeps running. These tests run the
 /// whole store with the PostgreSQL storage on simulated databases.
 /// </summary>
 public class SecondOpeningTests
@@ -44,7 +44,8 @@ public class SecondOpeningTests
     }
 
     /// <summary>
-    /// The earlier opening does not know that it was replaced, and still has a majority with one follower.
+    /// The node instance that opened the storage first does not know that it was replaced, and still has a majority
+    /// with one follower.
     /// </summary>
     [Fact]
     public void An_earlier_opening_that_is_cut_off_from_its_database_with_a_follower_serves_nothing()
@@ -83,7 +84,8 @@ public class SecondOpeningTests
             if (from == _leader && to == follower) heardByFollower++;
             if (from == _leader && to == other) heardByOther++;
         };
-        _cluster.Pause(_leader); // This pauses the second opening; the name no longer refers to the first.
+        // The name now refers to the instance that was opened second, so only that instance is paused.
+        _cluster.Pause(_leader);
         _cluster.RunFor(Seconds(1));
         Assert.True(byFirst > 0 && heardByFollower > 0, "the follower hears nothing of the node that it follows");
         Assert.Equal(0, heardByOther);

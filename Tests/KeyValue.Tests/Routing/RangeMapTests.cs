@@ -241,7 +241,7 @@ public class RangeMapTests
         Learn(GroupReplyStatus.NotLeader, Nodes[1], Nodes[1]);
         Learn(GroupReplyStatus.Unavailable, null, Nodes[2]);
         Learn(GroupReplyStatus.Unavailable, null, Nodes[0]);
-        // An answer from a node that is no longer asked tells nothing new.
+        // An answer is ignored if the router has already moved on to another node.
         router.Learn(group.Group, Nodes[2], GroupReply.Of(GroupReplyStatus.NotLeader, Nodes[1]));
         Assert.Equal(Nodes[0], router.Pick(group.Group));
 

@@ -45,7 +45,7 @@ public sealed class RequestJoinerTests
     }
 
     [Fact]
-    public void A_combined_batch_keeps_within_its_bound_and_a_large_one_travels_alone()
+    public void A_combined_batch_stays_within_its_limit_and_a_large_one_is_sent_alone()
     {
         byte[] small = Reads("k"), large = Reads(new string('x', 1000));
         RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxJoinedBytes = small.Length * 3 });
@@ -126,7 +126,7 @@ public sealed class RequestJoinerTests
     }
 
     [Fact]
-    public void Answers_that_do_not_fit_leave_the_outcome_unknown()
+    public void Answers_that_do_not_match_the_batch_leave_the_outcome_unknown()
     {
         RequestJoiner combiner = NewCombiner();
         _ = Start(combiner, Reads("a"));

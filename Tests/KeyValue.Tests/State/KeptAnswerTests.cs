@@ -30,7 +30,7 @@ public sealed class KeptAnswerTests
         Assert.Equal(AnswerStatus.Mismatch, _group.Write(_session, 2, 1, Mismatch).Status);
         Assert.Equal(AnswerStatus.Mismatch, _group.Write(_session, 3, 1, Mismatch).Status);
         Assert.Equal(AnswerStatus.Busy, _group.Write(_session, 4, 1, Mismatch).Status);
-        // Acknowledging makes room; the refused number is still free.
+        // An acknowledgement makes room. The refused sequence number can still be used.
         Assert.Equal(AnswerStatus.Mismatch, _group.Write(_session, 4, 3, Mismatch).Status);
     }
 
@@ -59,7 +59,7 @@ public sealed class KeptAnswerTests
     }
 
     [Fact]
-    public void Answers_of_one_entry_have_a_bound_and_a_retry_gets_what_had_no_room()
+    public void The_answers_of_one_entry_are_limited_in_size_and_a_retry_gets_those_left_out()
     {
         var limits =
             new StoreLimits { MaxKeyBytes = 8, MaxValueBytes = 100, MaxBatchBytes = 300, SessionAnswerBytes = 10_000 };
@@ -96,7 +96,7 @@ public sealed class KeptAnswerTests
         other.Put("c", "0");
         for (int step = 0; step < 5000; step++)
         {
-            // Late messages carry an older first unacknowledged number.
+            // In a late message, the first unacknowledged sequence number is out of date.
             long told = random.Next(4) == 0 ? Math.Max(1, wanted - 5) : wanted;
             long sequence = Math.Max(0, wanted + random.Next(-3, Window + 3));
             byte[] operation = sequence % 3 == 0
@@ -120,9 +120,9 @@ public sealed class KeptAnswerTests
         foreach ((string key, string value) in rows)
             Assert.True(value == "x", $"Seed {seed}: {key} was applied {value.Length} times.");
         Assert.Equal(answered.Keys.Count(sequence => sequence % 3 != 0), rows.Count);
-        Assert.True(retries > 100 && refused > 50, $"Seed {seed}: {retries} retries, {refused} refusals are no test.");
+        Assert.True(retries > 100 && refused > 50, $"Seed {seed}: only {retries} retries, {refused} refusals.");
 
-        // The other client has put the number of the step.
+        // The other client has stored the step number as the value.
         static (AnswerStatus, string?) Compared(int step) => (AnswerStatus.Mismatch, $"{step}");
     }
 }

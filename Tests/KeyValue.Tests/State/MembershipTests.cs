@@ -39,7 +39,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void Configurations_and_descriptors_say_the_same()
+    public void Configurations_and_descriptors_agree()
     {
         foreach (Configuration configuration in new[]
         {

@@ -255,7 +255,7 @@ public sealed class MergeTests
         SessionId session = target.Open();
         byte[] append = Operation.Append(0, "z"u8, "x"u8);
         Assert.Equal(AnswerStatus.WrongRange, target.Write(session, 1, 1, append).Status);
-        // The client turns to the key's group, and writes there under another number.
+        // The client switches to the group that owns the key, and writes there with another sequence number.
         Assert.Equal(AnswerStatus.Ok, source.Write(source.Open(), 1, 1, append).Status);
         Merge(source, target, First);
         // A delayed copy of the first attempt arrives.
@@ -285,7 +285,7 @@ public sealed class MergeTests
         target.Unsessioned(Operation.AdvanceTime(6601));
         Assert.Equal(AnswerStatus.SessionExpired, target.Write(late, 2, 2, AppendX).Status);
 
-        // Session 1 of the lower group is still there in the upper one, whose time stood still.
+        // Session 1 expires in the lower group, but still exists in the upper group, whose time has not advanced.
         (TestGroup upper, TestGroup lower) = Pair();
         lower.Unsessioned(Operation.AdvanceTime(500_000));
         Assert.Equal(AnswerStatus.Ok, upper.Write(TestGroup.SessionOf(1), 9, 9, Operation.Delete(0, "y"u8)).Status);

@@ -170,7 +170,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Memory_goes_back_when_sessions_expire()
+    public void Memory_is_released_when_sessions_expire()
     {
         long before = _group.State.MemoryBytes;
         SessionId session = _group.Open();

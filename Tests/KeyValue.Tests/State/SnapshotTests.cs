@@ -59,7 +59,7 @@ public sealed class SnapshotTests
     [InlineData(5)]
     [InlineData(6)]
     [InlineData(7)]
-    public void A_restored_replica_goes_on_as_one_that_never_stopped(int seed)
+    public void A_restored_replica_behaves_like_one_that_never_stopped(int seed)
     {
         TestGroup group = Filled(seed, 1000);
         var restored = new TestGroup(Decode(Encode(group.State.Snapshot(), 4096), 4096));

@@ -53,7 +53,7 @@ internal sealed class TestGroup(GroupState state)
         return Assert.Single(Answer.All(Apply(_commands.ToArray())));
     }
 
-    /// <summary>Raises the group's level, so that it counts versions.</summary>
+    /// <summary>Raises the group's feature level, so that it assigns versions to rows.</summary>
     public TestGroup Raised()
     {
         Apply(FeatureLevel.Highest.Encode(), EntryKind.Level);

@@ -148,7 +148,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void Deadlines_go_with_a_split_and_a_merge_into_the_other_groups_time()
+    public void Deadlines_are_converted_to_the_other_groups_time_in_a_split_or_merge()
     {
         Transact(t => t.Put("z", "1", TimeSpan.FromSeconds(10)).Put("y", "1", TimeSpan.FromSeconds(3)));
         TestGroup upper = MergeTests.Split(_group, "m"u8, new GroupId(8));

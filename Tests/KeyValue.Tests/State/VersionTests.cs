@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>Tests the versions of rows, and the level at which a group starts to count them.</summary>
+/// <summary>Tests the versions of rows, and the feature level at which a group starts to assign them.</summary>
 public sealed class VersionTests
 {
     [Theory]
@@ -84,7 +84,9 @@ public sealed class VersionTests
         }
     }
 
-    /// <summary>A snapshot of an older program says nothing of versions, whatever its log held.</summary>
+    /// <summary>
+    /// A snapshot written by an older program contains no row versions, whichever log entries it covers.
+    /// </summary>
     [Fact]
     public void Replicas_that_begin_with_old_snapshots_of_different_entries_agree_on_every_version()
     {

@@ -5,8 +5,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Transactions;
 
-/// <summary>A cluster of two groups, and a client whose commit stops before one of its steps. The key "A" lies in the
-/// first group, which decides; "m" and "z" lie in the second.</summary>
+/// <summary>
+/// A cluster of two groups, and a client whose commit stops before one of its steps. The key "A" lies in the first
+/// group, which decides the outcome; "m" and "z" lie in the second.
+/// </summary>
 internal sealed class HeldCommit
 {
     public static readonly GroupId Second = new(2);

@@ -7,7 +7,9 @@ using static Orleans.Raft.KeyValue.Tests.Transactions.HeldCommit;
 
 namespace Orleans.Raft.KeyValue.Tests.Transactions;
 
-/// <summary>Tests events between two steps of a commit. The internal methods also find deliberate bugs.</summary>
+/// <summary>
+/// Tests events between two steps of a commit. The internal methods are also used to detect deliberate bugs.
+/// </summary>
 public sealed class InterruptedCommitTests
 {
     [Fact]

@@ -82,7 +82,7 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void Work_that_throws_runs_again_only_if_its_reads_did_not_fit_together()
+    public void Work_that_throws_runs_again_only_if_its_reads_were_inconsistent()
     {
         int runs = 0;
         InvalidOperationException thrown = Assert.Throws<InvalidOperationException>(() => _cluster.Run(() =>

@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Watches;
 
-/// <summary>Watchers are told every change once, whatever happens to the groups.</summary>
+/// <summary>Tests that watchers receive every change exactly once, whatever happens to the groups.</summary>
 public sealed class WatchTests
 {
     private static readonly GroupId Second = new(2);
