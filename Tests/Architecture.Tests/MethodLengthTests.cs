@@ -4,7 +4,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>A method counts from its signature to its end, with its lambdas and local functions.</summary>
+/// <summary>
+/// A method's length is counted from its signature to its end, including its lambdas and local functions.
+/// </summary>
 public sealed class MethodLengthTests
 {
     private const int MaxLines = 50;

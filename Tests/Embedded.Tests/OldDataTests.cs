@@ -8,7 +8,7 @@ namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>
 /// Opens the data directory of a store that version 0.1.0 wrote: 3 nodes, groups split at <c>m</c>, rows <c>a000</c> to
-/// <c>a059</c> without each third and <c>z000</c> to <c>z059</c>, and a session with two answers that nobody has
+/// <c>a059</c> (except every third row) and <c>z000</c> to <c>z059</c>, and a session with two answers that nobody has
 /// acknowledged. The snapshots of its replicas end at different entries, and one replica has none.
 /// </summary>
 public sealed class OldDataTests : IAsyncLifetime

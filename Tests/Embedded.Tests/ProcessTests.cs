@@ -43,7 +43,7 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         {
             string last = Path.Combine(_directory, "node-3");
             await WaitUntilAsync("the ledger's store runs", () => Directory.Exists(last) && !IsFree());
-            // The ledger does not read its input, but its lifeline does, and ends the process.
+            // The ledger itself does not read standard input. The LifeLine hook does, and exits when it is closed.
             process.StandardInput.Close();
             await process.WaitForExitAsync().WaitAsync(Deadline);
             await WaitUntilAsync("the store's process has ended", IsFree);

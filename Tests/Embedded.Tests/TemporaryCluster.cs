@@ -23,7 +23,7 @@ internal sealed class TemporaryCluster : IAsyncDisposable
         var options = new EmbeddedOptions
         {
             DataDirectory = Directory,
-            // A new file is filled with zeros, which takes longer than most tests if it has the default size.
+            // A new log segment is filled with zeros. At the default size, that takes longer than most tests.
             LogSegmentBytes = 4 << 20,
             Replica = new ReplicaOptions { ElectionTimeout = TimeSpan.FromMilliseconds(150),
                 HeartbeatInterval = TimeSpan.FromMilliseconds(50) },

@@ -25,7 +25,7 @@ public sealed class WholenessTests
     [InlineData(1, "follower", 1, 10, "g1 on b does not follow the leader")]
     [InlineData(1, "follower", 2, 9, "g1 on b is catching up")]
     [InlineData(2, "failed", 2, 10, "g1 on c has failed")]
-    public void One_replica_can_make_a_group_not_whole(int node, string role, uint term, uint applied, string problem)
+    public void One_replica_can_make_a_group_unhealthy(int node, string role, uint term, uint applied, string problem)
     {
         Assert.Empty(Problems());
         _replicas[node] = Replica(node, role, term, applied);

@@ -13,8 +13,10 @@ public class FaultTests
 
     private static readonly GroupId s_first = new(1);
 
-    /// <summary>While a disk hangs, nothing is due between two ticks, which are 20 ms apart. In that time its replica
-    /// can acknowledge an entry, and learn from the next writes that it was removed.</summary>
+    /// <summary>
+    /// While a disk hangs, no timer is due between two ticks, which are 20 ms apart. Within that interval, the replica
+    /// on that disk can both acknowledge an entry and learn from the next writes that it was removed.
+    /// </summary>
     [Fact]
     public void The_checker_sees_the_durable_entry_of_a_replica_that_leaves_right_after_acknowledging_it()
     {
@@ -93,7 +95,7 @@ public class FaultTests
     }
 
     [Fact]
-    public void A_second_opening_of_a_replica_that_is_being_removed_is_no_violation()
+    public void Reopening_a_replica_that_is_being_removed_is_not_a_violation()
     {
         Fault[] openings = [.. Enumerable.Range(1, 40).Select(number => new Fault(
             number, FaultKind.SecondInstance, TimeSpan.FromMilliseconds(number), TimeSpan.Zero, Seed: number))];
@@ -114,7 +116,7 @@ public class FaultTests
 
     /// <summary>A replica may take a snapshot as soon as it is open.</summary>
     [Fact]
-    public void A_replica_whose_disk_fails_before_its_first_check_is_no_violation()
+    public void A_replica_whose_disk_fails_before_its_first_check_is_not_a_violation()
     {
         var stage = new FaultStage(new StoreClusterOptions
         {

@@ -76,7 +76,7 @@ public sealed class FailureTests
     /// The disk may have been full only briefly, for example because of a snapshot that was given up.
     /// </summary>
     [Fact]
-    public void A_segment_that_found_no_room_is_made_when_it_is_needed()
+    public void A_segment_that_could_not_be_created_on_a_full_disk_is_created_when_needed()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);

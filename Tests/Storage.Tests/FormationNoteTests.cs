@@ -19,7 +19,7 @@ public sealed class FormationNoteTests
         Assert.DoesNotContain("log/00000001.log", _machine.Disk.Files);
         _machine.Reopen();
         Assert.Equal(noted, _machine.Storage.Formation!.Value.ToArray());
-        // The search returns one record of the log as it is, as version 0.1.0 reads it.
+        // The search returns a single raw log record, which is also what version 0.1.0 reads.
         Assert.Equal(isBinding ? noted : s_record, await NodeStorage.FindFormationAsync(_machine.Disk));
     }
 

@@ -161,7 +161,7 @@ public sealed class RecoveryTests
         replica.Submit(Entries(4, 1, bytes: 14));
         machine.Scheduler.RunUntilIdle();
         Assert.Single(replica.Observer.Failures);
-        machine.Crash(); // The process ends, the machine goes on.
+        machine.Crash(); // The process dies, but the machine keeps running.
         machine.Open();
         built.Crash();
         machine.Crash();

@@ -17,7 +17,7 @@ public sealed class RemovalTests
         Assert.Equal(files, status.LogBytes);
     }
 
-    /// <summary>One group writes and takes snapshots, another keeps its ten entries from the beginning.</summary>
+    /// <summary>One group writes and takes snapshots, while another group keeps its first ten entries.</summary>
     internal static ulong RunHot(Machine machine, Replica hot, ulong first, int writes, Action? afterEach = null)
     {
         ulong index = first;
@@ -177,7 +177,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void Large_requests_that_waste_the_ends_of_segments_do_not_make_removal_go_in_circles()
+    public void Large_requests_that_waste_the_ends_of_segments_do_not_make_removal_loop()
     {
         var machine = new Machine(segmentBytes: SegmentBytes);
         machine.Open();

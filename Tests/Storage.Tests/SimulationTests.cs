@@ -377,7 +377,8 @@ public sealed class SimulationTests
         time.Advance(TimeSpan.FromSeconds(1.5));
         Assert.Equal(["3.5/4"], fired);
         fired.Clear();
-        clock.Jump(TimeSpan.FromSeconds(10)); // From 4.25 to 14.25: the timer does not fire for every second between.
+        // The clock jumps from 4.25 to 14.25. The timer does not fire for each skipped second.
+        clock.Jump(TimeSpan.FromSeconds(10));
         time.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(["4/14.25", "6/15.25"], fired);
         fired.Clear();

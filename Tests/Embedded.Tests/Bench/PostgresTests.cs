@@ -51,7 +51,7 @@ public sealed class PostgresTests
     }
 
     [Fact]
-    public void Puts_in_a_flush_are_those_of_one_database() => Assert.Contains("| 20.0 ",
+    public void Puts_per_flush_are_counted_for_one_database() => Assert.Contains("| 20.0 ",
         Report(64, puts: 20_000, flushes: 1000, upserts: 10_000).First(line =>
             line.Contains("puts in each flush", StringComparison.Ordinal)), StringComparison.Ordinal);
 

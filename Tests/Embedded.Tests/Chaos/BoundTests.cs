@@ -7,7 +7,9 @@ namespace Orleans.Raft.Chaos.Tests;
 [Collection(nameof(FakeHostRuns))]
 public sealed class BoundTests : IDisposable
 {
-    /// <summary>Operations a second. A run reads back all it wrote, which takes long at a higher rate.</summary>
+    /// <summary>
+    /// Operations per second. A run reads back everything it wrote, which would take too long at a higher rate.
+    /// </summary>
     private const int Rate = 10_000;
 
     /// <summary>How long a run may take, even on a very slow machine.</summary>
@@ -167,7 +169,7 @@ public sealed class BoundTests : IDisposable
         host.Faults["kill"] = async (_, _, _) =>
         {
             await interrupt.CancelAsync();
-            // A run that does not wait would have ended by then.
+            // A run that did not wait for the fault would dispose of the host during this loop.
             for (int i = 0; i < 100_000 && !host.IsDisposed; i++) await Task.Yield();
             disposedInside = host.IsDisposed;
         };

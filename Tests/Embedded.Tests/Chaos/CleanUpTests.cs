@@ -100,7 +100,7 @@ public sealed class CleanUpTests : IDisposable
         Assert.Contains("full is not possible here: no namespaces", refused.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The disk is kept in memory.</summary>
+    /// <summary>The size matters because the disk is kept in memory.</summary>
     [Theory]
     [InlineData(25, 800, 33)]
     [InlineData(3600, 400, 76)]

@@ -9,10 +9,12 @@ public sealed class EmbeddedRunTests(ITestOutputHelper output)
 {
     private static readonly int Seconds = Effort.Of(1, thorough: 20);
 
-    /// <summary>The run goes on until a whole history was checked and every fault that is possible here has
-    /// happened.</summary>
+    /// <summary>
+    /// The run continues until a complete history has been checked and every fault that this machine allows has
+    /// occurred.
+    /// </summary>
     [Fact]
-    public async Task The_embedded_host_keeps_its_promises_while_it_is_killed_stopped_and_runs_out_of_disk()
+    public async Task The_embedded_host_keeps_its_guarantees_under_kills_stops_and_full_disks()
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");

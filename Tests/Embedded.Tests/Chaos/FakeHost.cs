@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos.Tests;
 
-/// <summary>A store in memory that makes the mistakes that a test asks for.</summary>
+/// <summary>An in-memory store that misbehaves in the ways that a test requests.</summary>
 internal sealed class FakeHost : IChaosHost
 {
     private readonly Lock _lock = new();
@@ -43,7 +43,7 @@ internal sealed class FakeHost : IChaosHost
 
     public FakeHost() => _up.SetResult();
 
-    /// <summary>Lets all calls wait from now on.</summary>
+    /// <summary>Blocks all calls from now on.</summary>
     public void GoDown() => _up = NewGate();
 
     public Dictionary<string, Fault> Faults { get; init; } = [];

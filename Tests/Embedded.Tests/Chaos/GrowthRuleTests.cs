@@ -5,8 +5,9 @@ using Xunit;
 
 namespace Orleans.Raft.Chaos.Tests;
 
-/// <summary>Tests when the demonstration of a growing cluster counts its nodes as even, and requests as fast
-/// enough.</summary>
+/// <summary>
+/// Tests when the demonstration of a growing cluster counts its nodes as balanced, and requests as fast enough.
+/// </summary>
 public sealed class GrowthRuleTests
 {
     [Fact]

@@ -210,7 +210,8 @@ public sealed class ElectionTests
     public void Replica_votes_whatever_its_role(Role role)
     {
         Lone lone = In(role);
-        // A leader steps down only for a transfer. In the other roles, the replica has heard no leader.
+        // A leader steps down to vote only during a transfer. In the other roles the replica has not heard from a
+        // leader, so it grants an ordinary request.
         bool isTransfer = role == Role.Leader;
         List<RaftMessage> sent =
             lone.Step(2, new RequestVote(lone.Node.Term.Next(), Id(9, 9) with { Term = lone.Node.Term }, isTransfer));

@@ -2,7 +2,7 @@ namespace Orleans.Raft.Core.Tests;
 
 /// <summary>
 /// Checks the safety properties of Raft figure 3 and every durability promise, after each turn of each replica and on
-/// each message that leaves one.
+/// each message that a replica sends.
 /// </summary>
 internal sealed class Checker
 {

@@ -149,8 +149,9 @@ internal sealed class Cluster
 
     public void Run(double electionTimeouts) => Run(Make.ElectionTimeout * electionTimeouts);
 
-    /// <summary>Makes one replica campaign while the others' timers stand still, long after they heard a
-    /// leader.</summary>
+    /// <summary>
+    /// Advances time by two election timeouts and ticks only the given replica, so that it alone campaigns.
+    /// </summary>
     public void Campaign(ulong id)
     {
         Now += 2 * Make.ElectionTimeout;

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Core.Tests;
 
-/// <summary>One real replica, r1; the test plays the others.</summary>
+/// <summary>One real replica, r1; the test simulates the others.</summary>
 internal sealed class Lone
 {
     public Lone(int size = 3, TestDisk? disk = null, ulong seed = 1, Func<RaftOptions, RaftOptions>? change = null,

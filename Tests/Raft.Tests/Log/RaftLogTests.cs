@@ -79,7 +79,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void Compaction_inside_a_chunk_lets_large_payloads_go()
+    public void Compaction_inside_a_chunk_releases_large_payloads()
     {
         var log = new RaftLog(EntryId.Zero);
         WeakReference payload = AddLarge(log);

@@ -21,7 +21,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void The_highest_id_ever_used_stays_known_whoever_leaves()
+    public void The_highest_id_ever_used_is_remembered_whichever_replica_leaves()
     {
         Assert.Equal(R(4), s_group.HighestReplica);
         Assert.True(s_group.TryChange(Changes.Add(9), out Configuration added, out _));

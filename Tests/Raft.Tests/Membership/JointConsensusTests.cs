@@ -80,7 +80,7 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
-    public void A_leader_stays_in_office_only_while_a_majority_of_each_answers()
+    public void A_leader_stays_leader_only_while_a_majority_of_each_configuration_answers()
     {
         foreach ((ulong first, ulong second, bool stays) in
             new[] { (4ul, 5ul, false), (2ul, 3ul, false), (2ul, 4ul, true) })

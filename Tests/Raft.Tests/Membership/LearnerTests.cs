@@ -89,7 +89,7 @@ public sealed class LearnerTests
     }
 
     [Fact]
-    public void Learners_keep_no_leader_in_office_and_confirm_no_read()
+    public void Learners_neither_keep_a_leader_from_stepping_down_nor_confirm_reads()
     {
         Cluster cluster = Changes.WithTwoLearners();
         cluster.Isolate(2);

@@ -195,7 +195,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_removed_replica_that_does_not_answer_is_let_go()
+    public void The_leader_stops_tracking_a_removed_replica_that_does_not_answer()
     {
         Cluster cluster = new Cluster(3).Elect(1);
         cluster.Crash(3);
@@ -312,7 +312,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_voter_that_is_leaving_is_no_target_of_a_transfer()
+    public void A_voter_that_is_leaving_cannot_be_the_target_of_a_transfer()
     {
         Cluster cluster = Changes.WithTwoLearners();
         cluster.Lose = (_, _, message) => message is AppendEntriesReply;

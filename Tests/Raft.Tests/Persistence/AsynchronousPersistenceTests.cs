@@ -99,7 +99,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Completion_of_an_earlier_write_does_not_count_the_own_vote()
+    public void Completion_of_an_earlier_write_does_not_count_the_candidates_own_vote()
     {
         Lone lone = SlowFollower();
         lone.Step(2, Append(1, EntryId.Zero, 0, 1));
@@ -225,7 +225,8 @@ public sealed class AsynchronousPersistenceTests
     [Fact]
     public void Same_entries_written_again_count_only_with_the_second_write()
     {
-        // i2 of t1 is written, overwritten by t2, and written again: the first completion proves nothing about it.
+        // i2 of t1 is written, overwritten in t2, and written again. Completion of the first write does not prove that
+        // the entry is durable.
         Lone lone = SlowFollower();
         lone.Step(2, Append(1, EntryId.Zero, 0, 1, 1));
         lone.Step(3, Append(2, Id(1, 1), 0, 2));
@@ -287,7 +288,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Commit_alone_is_no_reason_to_write()
+    public void A_new_commit_index_alone_causes_no_write()
     {
         var lone = new Lone();
         lone.Step(2, Append(1, EntryId.Zero, 0, 1, 1));

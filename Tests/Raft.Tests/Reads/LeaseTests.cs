@@ -121,7 +121,7 @@ public sealed class LeaseTests
     [Fact]
     public void Once_a_transfer_told_its_target_to_campaign_the_term_has_no_lease()
     {
-        // TimeoutNow may be late without bound, and the votes it leads to ignore the lease.
+        // TimeoutNow may arrive arbitrarily late, and votes in the resulting election ignore the lease.
         Lone lone = WithLease();
         lone.Node.TransferLeadership(R(3), lone.Now);
         Assert.Contains(new TimeoutNow(T(1)), lone.Turn());

@@ -39,7 +39,7 @@ public sealed class ReadIndexTests
 
     [Fact]
     [Trait("Raft", "§8")]
-    public void Reads_wait_until_an_entry_of_the_own_term_is_committed()
+    public void Reads_wait_until_an_entry_of_the_leaders_term_is_committed()
     {
         Lone lone = new Lone(disk: TestDisk.With(1, ReplicaId.None, 1, 1, 1)).BecomeLeader();
         Assert.Empty(Read(lone, 7));
@@ -220,7 +220,7 @@ public sealed class ReadIndexTests
         cluster[3].Turn(cluster.Now);
         cluster.DeliverAll();
         Assert.Equal([new ReadReady(9, I(2))], cluster[3].ReadsReady);
-        // The round itself brought the commit index along.
+        // The messages of the read round also carried the commit index.
         Assert.Equal(I(2), cluster[3].Node.LastApplied);
     }
 

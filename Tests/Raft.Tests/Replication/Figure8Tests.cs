@@ -65,8 +65,8 @@ public sealed class Figure8Tests
         Assert.Contains("safe", Cluster.Commands(cluster[5]));
     }
 
-    // Makes a replica leader of exactly this term by the given votes, whatever the network would do; its messages stay
-    // unsent where the network is cut.
+    // Makes a replica the leader of exactly this term with the given votes, bypassing the network. Its messages are
+    // still not delivered over links that are cut.
     private static void Force(Cluster cluster, ulong id, ulong term, ulong[] voters)
     {
         Replica candidate = cluster[id];

@@ -28,7 +28,7 @@ public sealed class SilenceTests
     }
 
     [Fact]
-    public void A_leader_is_silent_only_once_every_follower_is_in_the_same_round()
+    public void A_leader_is_silent_only_once_every_follower_has_agreed_in_the_same_round()
     {
         Lone lone = Idle(out ulong round);
         lone.Step(2, new FallenSilent(T(1), round));
@@ -246,7 +246,7 @@ public sealed class SilenceTests
     }
 
     [Fact]
-    public void A_leader_that_woke_keeps_office_for_an_election_timeout_without_answers_and_no_longer()
+    public void A_leader_that_woke_steps_down_after_one_election_timeout_without_answers()
     {
         Cluster cluster = new Cluster(3).Elect(1).FallSilent();
         cluster.Run(20);

@@ -158,7 +158,7 @@ public sealed class MitLabTests
     }
 
     [Fact]
-    public void Partitioned_leader_rejoins_and_its_entries_go()
+    public void Partitioned_leader_rejoins_and_its_entries_are_discarded()
     {
         var cluster = new Cluster(3);
         ulong first = cluster.ElectAny().Id.Value;

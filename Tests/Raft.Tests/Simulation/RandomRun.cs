@@ -222,7 +222,7 @@ internal sealed class RandomRun
 
     private void Compact(Replica replica)
     {
-        // A recorded snapshot follows the writes before it, as in the shared log.
+        // A snapshot is recorded only after all earlier writes are complete, as in the node's shared log.
         if (!replica.IsUp) return;
         replica.Apply();
         if (replica.Writes.Count > 0 || LogIndex.Min(replica.Node.LastApplied,

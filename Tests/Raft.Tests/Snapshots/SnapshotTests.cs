@@ -70,7 +70,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Newer_snapshot_replaces_one_not_yet_taken_by_the_disk()
+    public void Newer_snapshot_replaces_one_not_yet_handed_to_the_disk()
     {
         var node = new RaftNode(Options(1), Fresh(3), TimeSpan.Zero);
         node.Step(R(2), new InstallSnapshot(T(1), Id(1, 5), Simple(3)), TimeSpan.Zero);

@@ -57,7 +57,7 @@ public class HandMadeTests
         _script.Do(Put("1")).Do(Cas("1", "2"), Answer.Mismatch("1")).IsBad(1);
 
     [Fact]
-    public void A_compare_and_set_of_a_missing_key_is_not_one_of_an_empty_value() =>
+    public void A_compare_and_set_distinguishes_a_missing_key_from_an_empty_value() =>
         _script.Do(Put("")).Do(Cas(null, "1")).IsBad(1);
 
     [Fact]
@@ -101,7 +101,10 @@ public class HandMadeTests
     public void Unknown_writes_build_on_each_other() =>
         _script.Lose(Put("1")).Lose(Append("2")).Lose(Cas("12", "3")).Do(Append("4")).Read("34").IsGood();
 
-    /// <summary>The first put is never seen; only the unknown delete makes room for the append after it.</summary>
+    /// <summary>
+    /// No read sees the first put. The history is valid only if the delete, whose outcome is unknown, removed that
+    /// value before the append.
+    /// </summary>
     [Fact]
     public void An_unknown_delete_may_hide_an_unseen_write_before_the_same_value()
     {
@@ -159,7 +162,7 @@ public class HandMadeTests
         _script.Do(Put("1")).Do(Put("2", "y")).Do(Scan(1), Rows("x=1")).Read("2", "y").IsGood();
 
     [Fact]
-    public void Keys_of_several_partitions_are_checked_apart()
+    public void Keys_of_several_partitions_are_checked_separately()
     {
         _script.Do(Put("1"));
         _script.Do(Operation.Scan("g2", "", ""), Rows());

@@ -71,7 +71,9 @@ public sealed class ListAppendTests
                 .Select(step => new ListRead(step[..1], [.. step[2..].Select(digit => digit - '0')]))],
             [.. call.Steps.Where(step => step[0] == '+').Select(step => step[1..])]));
 
-    /// <summary>Five transactions in a row, with blurred times and some stale reads.</summary>
+    /// <summary>
+    /// Generates five sequential transactions, with randomly shifted call times and some stale reads.
+    /// </summary>
     private static ListTransaction[] Draw(Random random)
     {
         string[] keys = ["x", "y"];

@@ -38,7 +38,7 @@ public class ViolationPictureTests
     }
 
     [Fact]
-    public void A_picture_is_written_into_a_file_of_its_name()
+    public void A_picture_is_written_to_a_file_named_after_it()
     {
         var script = new HistoryScript().Read("1");
         var entries = script.History.Entries();

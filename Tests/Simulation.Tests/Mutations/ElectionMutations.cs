@@ -27,7 +27,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_vote_request_before_the_own_vote_is_durable_is_found() => Mutation.IsFound(
+    public void A_vote_request_before_the_candidates_own_vote_is_durable_is_found() => Mutation.IsFound(
         FaultPoint.VoteRequestBeforeDurable, "r1 asks for votes in t1; durable is", faults =>
     {
         Lone lone = CoreMutations.Start(faults);

@@ -77,7 +77,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_change_before_the_own_term_is_committed_is_found() => Mutation.IsFound(
+    public void A_change_before_the_leader_has_committed_in_its_term_is_found() => Mutation.IsFound(
         FaultPoint.ChangeBeforeOwnTermCommitted, "r2 changes members before it committed in t2: Accepted", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);

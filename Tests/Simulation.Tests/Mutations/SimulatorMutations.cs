@@ -19,7 +19,10 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     /// </summary>
     private const int Seeds = 28;
 
-    /// <summary>Short runs come first: most bugs strike early, but many are noticed only at the end of a run.</summary>
+    /// <summary>
+    /// How many short runs are tried first. Most bugs occur early, but many are detected only when the run ends, so a
+    /// short run finds them sooner.
+    /// </summary>
     private const int ShortSeeds = 4;
 
     public static TheoryData<string> OftenFound =>

@@ -108,7 +108,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_version_that_comes_again_after_a_merge_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterMerge,
+    public void A_version_that_repeats_after_a_merge_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterMerge,
         "y has version 3 again", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults).Raised());
@@ -122,7 +122,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_version_that_comes_again_after_a_split_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterSplit,
+    public void A_version_that_repeats_after_a_split_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterSplit,
         "z has version 2 again", faults =>
     {
         TestGroup group = Start(faults).Raised();
@@ -135,7 +135,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_condition_that_nobody_looks_at_is_found() => Mutation.IsFound(FaultPoint.LastConditionIgnored,
+    public void An_ignored_condition_is_found() => Mutation.IsFound(FaultPoint.LastConditionIgnored,
         "a lock was taken that another holds", faults =>
     {
         TestGroup group = Start(faults).Raised();

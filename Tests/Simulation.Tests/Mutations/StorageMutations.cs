@@ -79,7 +79,8 @@ public sealed class StorageMutations
         replica.Submit(Entries(4, 1));
         machine.Scheduler.RunUntilIdle();
         Assert.Single(replica.Observer.Failures);
-        machine.Crash(); // The process ends, the machine goes on: the fourth entry is in the page cache.
+        // The process dies, but the machine keeps running, so the fourth entry is still in the page cache.
+        machine.Crash();
         machine.Open();
         machine.Reopen();
         RequireEntries(machine, 4);
@@ -92,7 +93,8 @@ public sealed class StorageMutations
         Machine machine = Start(faults, segmentBytes: 8192);
         machine.OpenReplica(G1).Write(hardState: new HardState(new Term(3), new ReplicaId(2), default));
         RemovalTests.RunHot(machine, machine.OpenReplica(G2), 1, 100);
-        Assert.DoesNotContain("log/00000002.log", machine.Disk.Files); // So the first segment is obsolete too.
+        // The second segment has been removed, so the first one is obsolete too.
+        Assert.DoesNotContain("log/00000002.log", machine.Disk.Files);
         machine.Reopen();
         HardState state = machine.OpenReplica(G1).State.HardState;
         Assert.True(state == new HardState(new Term(3), new ReplicaId(2), default), "the idle group's vote is lost");

@@ -68,7 +68,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_write_answered_by_what_took_its_place_is_found() => Mutation.IsFound(
+    public void A_write_answered_by_the_entry_that_replaced_it_is_found() => Mutation.IsFound(
         FaultPoint.WriteAnsweredByIndex, "was acknowledged and is lost", faults =>
     {
         StoreCluster cluster = Start(faults);
@@ -120,7 +120,7 @@ public sealed class StoreMutations
         FaultPoint.ChangesLostInSplit, "was told instead of", WatchTests.GoOnAfterASplit);
 
     [Fact]
-    public void A_change_that_a_watcher_is_told_twice_is_found() => Mutation.IsFound(
+    public void A_change_that_a_watcher_receives_twice_is_found() => Mutation.IsFound(
         FaultPoint.WatchRepeatsLast, "was told instead of", WatchTests.FollowSplitsAndMerges);
 
     [Fact]

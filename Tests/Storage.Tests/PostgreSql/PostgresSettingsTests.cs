@@ -35,15 +35,17 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
         await machine.Slot.DisposeAsync();
     }
 
-    /// <summary>The slot is opened while no setting asks for standbys, and every other setting says not to wait for
-    /// them.</summary>
+    /// <summary>
+    /// When the slot is opened, no synchronous standby is configured, and synchronous_commit is set not to wait for a
+    /// standby's flush.
+    /// </summary>
     [PostgresTheory]
     [InlineData("off", "alter system set")]
     [InlineData("local", "alter system set")]
     [InlineData("remote_write", "alter database {0} set")]
     [InlineData("local", "alter role {0} set")]
     [InlineData("off", "connection string")]
-    public async Task Flushes_and_confirmations_wait_for_a_standby_that_is_named_later_and_a_cancelled_wait_is_no_success(
+    public async Task Flushes_and_confirmations_wait_for_a_standby_named_later_and_a_cancelled_wait_fails(
         string synchronousCommit, string where)
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();

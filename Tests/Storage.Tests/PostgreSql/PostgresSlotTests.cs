@@ -71,8 +71,10 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
         await machine.Slot.DisposeAsync();
     }
 
-    /// <summary>While a synchronous standby is missing, a flush is committed and waits for ever. If it is killed then,
-    /// the next attempt finds that it was applied, and waits as well.</summary>
+    /// <summary>
+    /// While a synchronous standby is missing, a flush commits locally and then waits indefinitely. If its backend is
+    /// killed, the next attempt finds that the flush was applied, and also waits for the standby.
+    /// </summary>
     [PostgresFact]
     public async Task A_flush_that_was_committed_but_not_acknowledged_is_found_applied_and_waited_for_again()
     {
@@ -214,7 +216,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     }
 
     [PostgresFact]
-    public async Task A_restored_dump_is_another_server_until_an_operator_accepts_it()
+    public async Task A_restored_dump_counts_as_another_server_until_an_operator_accepts_it()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         machine.Open();
@@ -233,7 +235,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     }
 
     [PostgresFact]
-    public async Task A_promoted_standby_is_another_server_until_an_operator_accepts_it()
+    public async Task A_promoted_standby_counts_as_another_server_until_an_operator_accepts_it()
     {
         await using PostgresServer primary = await PostgresServer.StartAsync();
         PostgresMachine machine = await PostgresMachine.MakeAsync(primary, "db");

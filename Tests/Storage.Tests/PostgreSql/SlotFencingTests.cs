@@ -2,7 +2,9 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>Two openings of one slot at once: the older one can do nothing.</summary>
+/// <summary>
+/// Tests a slot that is open twice at the same time. The older instance must be unable to do anything.
+/// </summary>
 public sealed class SlotFencingTests
 {
     private readonly SlotMachine _machine = new();

@@ -72,7 +72,7 @@ public sealed class SlotGatheringTests
         Submit(_first);
         Pass(s_flush);
         Assert.Equal(before + 1, Begun);
-        Submit(_second); // While the other's flush is under way.
+        Submit(_second); // The first group's flush is still under way.
         Pass(s_flush);
         Assert.Equal((3ul, 2ul, before + 1), (_first.Observer.Durable, _second.Observer.Durable, Begun));
         Submit(_first);

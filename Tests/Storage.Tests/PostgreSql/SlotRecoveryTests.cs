@@ -30,7 +30,7 @@ public sealed class SlotRecoveryTests
     }
 
     [Fact]
-    public void A_whole_slot_opens()
+    public void An_undamaged_slot_opens()
     {
         OpenFull();
         _machine.Open();

@@ -3,7 +3,7 @@ using Orleans.Raft.PostgreSql;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>Skipped where no server, or no file system, can be made.</summary>
+/// <summary>A test that is skipped if this machine cannot start a server or mount a file system.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class SmallDiskFactAttribute : PostgresFactAttribute
 {
@@ -13,7 +13,7 @@ internal sealed class SmallDiskFactAttribute : PostgresFactAttribute
     }
 }
 
-/// <summary>A file system in memory that is soon full.</summary>
+/// <summary>A small in-memory file system that fills up quickly.</summary>
 internal static class SmallFileSystem
 {
     public static Task MountAsync(string folder, string size) =>
