@@ -42,7 +42,7 @@ public sealed class OrderedMapPropertyTests
         foreach ((OrderedMapSnapshot snapshot, KeyValuePair<byte[], byte[]>[] then) in held)
             CheckAll(snapshot.Cursor, then, pool, random, $"Seed {seed}, held to the end");
         Assert.True(checks > 5 && held.Count > 3,
-            $"Seed {seed}: {checks} checks of {held.Count} snapshots are no test.");
+            $"Seed {seed}: {checks} checks of {held.Count} snapshots are too few.");
     }
 
     [Theory]

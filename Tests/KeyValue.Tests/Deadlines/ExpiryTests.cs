@@ -106,7 +106,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void No_read_finds_a_row_long_after_its_time_although_there_was_no_leader_to_remove_it() => ReadAfterAnOutage(default);
+    public void No_read_finds_a_long_expired_row_even_if_no_leader_could_remove_it() => ReadAfterAnOutage(default);
 
     /// <inheritdoc cref="WakeForDeadlines"/>
     internal static void ReadAfterAnOutage(FaultPoints faults)

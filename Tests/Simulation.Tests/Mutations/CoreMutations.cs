@@ -198,7 +198,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void An_answer_to_an_earlier_life_is_found() => Mutation.IsFound(FaultPoint.EarlierLifeAnswered,
+    public void An_answer_from_before_a_restart_is_found() => Mutation.IsFound(FaultPoint.EarlierLifeAnswered,
         "was asked for by an earlier life", faults =>
     {
         Lone lone = Start(faults);
