@@ -11,8 +11,10 @@ namespace Orleans.Raft.Grains;
 /// <summary>Adds the store to a silo.</summary>
 public static class OrleansRaftSiloBuilderExtensions
 {
-    /// <summary>Makes the silo a node of the store that has the silo's name. If <see cref="OrleansRaftOptions.Slots"/>
-    /// is set, the silo hosts slots instead.</summary>
+    /// <summary>
+    /// Makes the silo a node of the store, under the silo's name. If <see cref="OrleansRaftOptions.Slots"/> is set, the
+    /// silo hosts slots instead.
+    /// </summary>
     public static ISiloBuilder AddOrleansRaft(this ISiloBuilder builder, Action<OrleansRaftOptions> configure)
     {
         builder.Services.Configure(configure).TryAddSingleton<ExplicitStore>();
@@ -52,12 +54,13 @@ public static class OrleansRaftSiloBuilderExtensions
     }
 
     /// <summary>
-    /// A slot continues on another silo once Orleans has declared its silo dead. Until then its replicas are missing.
-    /// Orleans does that after three failed probes, each of half a second or less. If the silo's process has ended, its
-    /// connections are closed, and the three probes take about a second. While a connection looks open, Orleans also
-    /// waits until nothing has arrived on it for three times the longest probe. So it takes three seconds if a host is
-    /// cut off or without power. A silo that hangs for three seconds is declared dead too, and ends. The application's
-    /// own configuration can override these values.
+    /// Speeds up failure detection, because a slot moves to another silo only after Orleans has declared its silo dead,
+    /// and its replicas are unavailable until then. Orleans declares a silo dead after three failed probes of at most
+    /// half a second each. If the silo's process has exited, its connections are closed and the probes take about a
+    /// second. If a connection still looks open, Orleans also waits until it has been idle for three times the longest
+    /// probe timeout. Detection therefore takes three seconds if a host is cut off or loses power. A silo that hangs
+    /// for three seconds is also declared dead, and shuts down. The application's configuration can override these
+    /// values.
     /// </summary>
     private static void TuneMembership(ClusterMembershipOptions membership, IOptions<OrleansRaftOptions> options)
     {

@@ -5,8 +5,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Gives the leadership of a node that is about to stop to other nodes. It goes on until the node has stopped, because
-/// other nodes may hand groups to this one in the meantime.
+/// Transfers leadership away from a node that is about to stop. The transfers continue until the node has stopped,
+/// because other nodes may make it the leader of more groups in the meantime.
 /// </summary>
 internal sealed class HandOver(NodeName node, ILogger logger, CancellationToken stopping)
 {
@@ -21,9 +21,9 @@ internal sealed class HandOver(NodeName node, ILogger logger, CancellationToken 
     public Task Ended { get; private set; } = Task.CompletedTask;
 
     /// <param name="store">Null if the node is not part of a formed cluster: then it leads nothing.</param>
-    /// <param name="leaves">Which other nodes are about to stop as well, and get no leadership.</param>
-    /// <returns>How many groups the node still leads after <paramref name="limit"/>; 0 as soon as there is
-    /// none.</returns>
+    /// <param name="leaves">Tells whether another node is also about to stop. Such nodes are not made leaders.</param>
+    /// <returns>The number of groups that the node still leads after <paramref name="limit"/>. Returns 0 as soon as the
+    /// node leads no group.</returns>
     public async Task<int> BeginAsync(StoreNode? store, TimeSpan limit, Func<NodeName, bool> leaves)
     {
         HasBegun = true;
@@ -50,7 +50,7 @@ internal sealed class HandOver(NodeName node, ILogger logger, CancellationToken 
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 }

@@ -8,8 +8,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// The grains of one node's replicas. It activates the grain of every replica that belongs on the node and is not
-/// running. It also knows which replicas are still being opened, which may take minutes. Any thread may call it.
+/// Manages the grains of one node's replicas. Activates the grain of every replica that belongs on the node and is not
+/// running, and tracks which replicas are still being opened, which may take minutes. Thread-safe.
 /// </summary>
 internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger logger, CancellationToken stopping)
 {

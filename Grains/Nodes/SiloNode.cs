@@ -9,7 +9,7 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>
 /// A node of the store that this silo hosts. It opens the node's storage, takes part in forming the cluster, and
-/// activates a grain for every replica of the node. It activates a grain again if that was deactivated.
+/// activates a grain for every replica of the node. If such a grain is deactivated, the node reactivates it.
 /// </summary>
 public sealed class SiloNode : IAsyncDisposable
 {
@@ -86,13 +86,16 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>The grains of its replicas.</summary>
     internal NodePeers Peers { get; }
 
-    /// <summary>Completes when the node has ended here.</summary>
+    /// <summary>Completes when the node has stopped on this silo.</summary>
     internal Task Ended => _ended.Task;
 
     /// <summary>Whether another silo has opened the storage: then this node cannot work any more.</summary>
     internal bool IsFenced => _store?.Storage.Failure is FencedException;
 
-    /// <summary>Whether this is a slot that a recovery has expelled. Its silo goes on with the other slots.</summary>
+    /// <summary>
+    /// Whether this node is a slot that was expelled from the cluster during a recovery. The silo keeps running its
+    /// other slots.
+    /// </summary>
     internal bool IsExpelledSlot => Options.Slots is not null && _store?.Refusal is not null;
 
     /// <summary>The node, once the cluster has formed; else null.</summary>
@@ -108,11 +111,12 @@ public sealed class SiloNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives the leadership of this node's groups to other nodes, from now on until it stops. Meanwhile it serves
-    /// requests. No client has to wait for an election once it has stopped.
+    /// Transfers the leadership of this node's groups to other nodes, and keeps doing so until the node stops. The node
+    /// serves requests in the meantime. As a result, no client has to wait for an election when it stops.
     /// </summary>
-    /// <param name="leaves">Which other nodes are about to stop as well, and get no leadership.</param>
-    /// <returns>How many groups it still leads after <paramref name="limit"/>; 0 as soon as there is none.</returns>
+    /// <param name="leaves">Tells whether another node is also about to stop. Such nodes are not made leaders.</param>
+    /// <returns>The number of groups that the node still leads after <paramref name="limit"/>. Returns 0 as soon as the
+    /// node leads no group.</returns>
     internal Task<int> HandOverAsync(TimeSpan limit, Func<NodeName, bool> leaves) =>
         _handOver.BeginAsync(FormedStore, limit, leaves);
 
@@ -120,8 +124,10 @@ public sealed class SiloNode : IAsyncDisposable
         ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options), Peers.DescribeAll(store))
         : new SiloViewMessage(Name.Value, null, []);
 
-    /// <summary>Whether a stopped replica is the latest of its group here and will not work again in this
-    /// process.</summary>
+    /// <summary>
+    /// Whether a replica has failed for the lifetime of this process and is still this node's current replica of its
+    /// group.
+    /// </summary>
     internal bool IsFailed(Replica replica) =>
         replica.Status.Role == "failed" && FormedStore is { } store
             && ReferenceEquals(store.Find(replica.Group), replica);
@@ -189,7 +195,7 @@ public sealed class SiloNode : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The silo stops.
+            // The silo is stopping.
         }
     }
 
@@ -246,8 +252,8 @@ public sealed class SiloNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Activates the grain of a replica that came to this node while it runs. The watch loop would do that too, but
-    /// later.
+    /// Activates the grain of a replica that was added to this node at run time, without waiting for the watch loop to
+    /// notice the replica.
     /// </summary>
     private void ActivateWanted(GroupId group)
     {

@@ -7,8 +7,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// The nodes of the store that this silo hosts. Without slots, this is one node with the silo's name, for as long as
-/// the silo runs. With slots, these are the slots that the silo holds now, which may be none.
+/// The nodes of the store that this silo hosts. By default there is one node, which has the silo's name and runs as
+/// long as the silo does. If the store uses slots (nodes whose storage any silo can open), these are the slots that the
+/// silo currently holds, possibly none.
 /// </summary>
 public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
 {
@@ -102,10 +103,11 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     public SiloNode? Find(NodeName node) => _nodes.GetValueOrDefault(node);
 
     /// <summary>
-    /// Gives the leadership of this silo's groups to other silos, from now on until it stops. Meanwhile it serves
-    /// requests. No client has to wait for an election once it has stopped.
+    /// Transfers the leadership of this silo's groups to other silos, and keeps doing so until the silo stops. The silo
+    /// serves requests in the meantime. As a result, no client has to wait for an election when it stops.
     /// </summary>
-    /// <returns>How many groups it still leads after <paramref name="limit"/>; 0 as soon as there is none.</returns>
+    /// <returns>The number of groups that the silo still leads after <paramref name="limit"/>. Returns 0 as soon as the
+    /// silo leads no group.</returns>
     public async Task<int> HandOverAsync(TimeSpan limit)
     {
         IsLeaving = true;
@@ -122,8 +124,10 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         return null;
     }
 
-    /// <summary>Opens a slot's storage and starts the slot here. The silo that had opened it before cannot use it any
-    /// more. The slot is listed as hosted only after it has started, so that nobody stops it halfway.</summary>
+    /// <summary>
+    /// Opens a slot's storage and starts the slot on this silo, which fences the silo that had it open before. The slot
+    /// is listed as hosted only after it has started, so that it cannot be stopped in the middle of its startup.
+    /// </summary>
     internal async Task HostAsync(NodeName slot)
     {
         if (Find(slot) is not null) throw HostedAlready(slot);

@@ -9,10 +9,11 @@ namespace Orleans.Raft.Grains;
 /// <see cref="Slots"/>.</summary>
 public sealed class OrleansRaftOptions
 {
-    /// <summary>The names of all nodes that a new store forms with, the same on every silo. This silo's name is one of
-    /// them unless it <see cref="Joins"/>. With <see cref="Slots"/>, these are the slots that existed when the store
-    /// was formed; if the list is empty, the store forms with all slots that exist then, and later ones join
-    /// it.</summary>
+    /// <summary>
+    /// The names of the nodes that form a new store; must be the same on every silo. The list includes this silo's name
+    /// unless <see cref="Joins"/> is set. With <see cref="Slots"/>, it lists the slots that existed when the store was
+    /// formed. It may then be empty, in which case all existing slots form the store and slots added later join it.
+    /// </summary>
     public IReadOnlyList<NodeName> Nodes { get; set; } = [];
 
     /// <summary>Whether this silo joins a store that other silos have formed. Default false.</summary>
@@ -77,12 +78,17 @@ public sealed class OrleansRaftOptions
     /// <summary>How long to wait for the reply to a frame before it counts as lost. Default 500 ms.</summary>
     public TimeSpan FrameTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Whether the cluster keeps the formats of the previous version after an upgrade, so that it can go back.
-    /// Features that need the new formats are refused. Do not set it once they are in use. Default false.</summary>
+    /// <summary>
+    /// Whether the cluster keeps the previous version's formats after an upgrade, so that the upgrade can be rolled
+    /// back. Features that need the new formats are refused. Do not set this once the new formats are in use. Default
+    /// false.
+    /// </summary>
     public bool KeepFormats { get; set; }
 
-    /// <summary>Whether the application's grains depend on the store. Then the replicas of a silo that shuts down work
-    /// until all grains have been deactivated, and the host starts and stops the node.</summary>
+    /// <summary>
+    /// Whether the application's grains depend on the store. If so, the host starts and stops the node, and during
+    /// shutdown the silo's replicas keep working until all grains have been deactivated.
+    /// </summary>
     internal bool OutlivesGrains { get; set; }
 
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>

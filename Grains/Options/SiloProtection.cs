@@ -19,8 +19,10 @@ internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd)
         KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <summary>Tells the log and the status how the silo is protected. It stops the start of a silo that would ignore its
-/// security settings.</summary>
+/// <summary>
+/// Reports the silo's security setup in the log and in the node's status. Fails the silo's startup if security settings
+/// are present but would be ignored.
+/// </summary>
 internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints, IOptions<OrleansRaftOptions> store,
     ILogger<ProtectionReport> logger, IConfiguration? configuration = null, SiloProtection? protection = null)
     : ILifecycleParticipant<ISiloLifecycle>

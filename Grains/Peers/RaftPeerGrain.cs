@@ -8,11 +8,11 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// One replica of a group. The replica's turns run on the silo's loop. A grain timer drives its elections
-/// and heartbeats, and pauses while the group is silent. The activation completes first and opens the replica
-/// afterwards, because Orleans cancels an activation after 30 s and a large replica may take longer to open. If there
-/// is a second activation, it opens the replica again; this fences the replica of the first activation, which then
-/// deactivates itself.
+/// Hosts one replica of a group. The replica runs on the node loop, the scheduler that all replicas of the silo share.
+/// A grain timer drives elections and heartbeats, and pauses while the group is silent (idle). The replica is opened
+/// only after activation has completed, because Orleans cancels an activation after 30 s and a large replica may take
+/// longer to open. A duplicate activation opens the replica again. This fences the replica of the first activation,
+/// which then deactivates itself.
 /// </summary>
 [Reentrant, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logger) : Grain, IRaftPeerGrain
@@ -89,8 +89,9 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
             _replica = replica;
             if (_isDeactivated) replica.Stop("its grain was deactivated while it was being opened");
             await replica.Stopped;
-            // A replica that failed for good stays, so that the status can show the failure. Once its group has removed
-            // it, it must go, because a new replica of the group on this node has the same grain key.
+            // Keep the grain of a permanently failed replica active, so that the status can show the failure.
+            // Deactivate it once the group has removed the replica, because a new replica of the group on this node
+            // needs the same grain key.
             while (node.IsFailed(replica) && !node.Ended.IsCompleted) await Task.Delay(FailedCheckPeriod);
         }
         // The node has logged the failure. Callers and the status show it until the next activation tries again.
@@ -112,8 +113,9 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     }
 
     /// <summary>
-    /// A silo that shuts down deactivates all grains at once, and the application's grains may still write their state.
-    /// So the replica keeps running until its node stops it. The grain's timer has ended by then.
+    /// Keeps ticking the replica after the grain's timer has stopped, until the node stops the replica. A silo that
+    /// shuts down deactivates all grains at once, and the application's grains may still need the replica to write
+    /// their state.
     /// </summary>
     private async Task TickUntilStoppedAsync(Replica replica)
     {

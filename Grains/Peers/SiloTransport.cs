@@ -6,21 +6,24 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Receives frames and questions from other silos. It hands a frame to its node, which posts the messages into
-/// its replicas' inboxes.</summary>
+/// <summary>
+/// Receives frames and queries from other silos. Passes each frame to the addressed node, which posts the frame's
+/// messages to its replicas' inboxes.
+/// </summary>
 [Reentrant]
 internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggerFactory,
     SiloNodes nodes, SiloRoutes routes, Departures departures)
     : GrainService(id, silo, loggerFactory), ISiloTransport
 {
-    // On the loop, all messages of a frame reach their replicas before the first one's turn. Frames are taken one at a
-    // time, or a small one would overtake a large one.
+    // Frames are unpacked on the node loop, so that all messages of a frame are delivered before any of the receiving
+    // replicas runs. They are unpacked one at a time; otherwise a small frame could overtake a large one.
     private readonly TaskScheduler _intake = new ConcurrentExclusiveSchedulerPair(
         nodes.Loop, maxConcurrencyLevel: 1, maxItemsPerTask: FrameWindow.MaxFrames).ExclusiveScheduler;
 
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
 
-    // The scheduler is hidden: to run a continuation inline, it would block a thread of the loop and wait for the loop.
+    // HideScheduler keeps continuations off the intake scheduler. To run a continuation inline, that scheduler would
+    // block one of the loop's threads while waiting for the loop itself.
     public Task Deliver(PooledFrame frame, string node) => Task.Factory.StartNew(() => Receive(frame, node),
         CancellationToken.None, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler, _intake);
 
@@ -56,7 +59,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
             using PooledFrame.Content content = frame.Take();
             if (!content.Bytes.IsEmpty) nodes.Find(new NodeName(node))?.Store?.Receive(content.Bytes);
         }
-        // Nobody waits for most frames.
+        // Log the failure here, because most frames are one-way and no caller would see the exception.
         catch (Exception failure)
         {
             NetworkLog.NotTaken(_logger, failure, node);

@@ -3,8 +3,8 @@ using Orleans.GrainDirectory;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// A grain directory that holds nothing. Grains whose key says where they are use it. With the default directory, a
-/// lookup would wait if the silo that held its part of the directory has just died.
+/// A grain directory that stores nothing, for grains whose key determines their silo. With the default directory, a
+/// lookup would stall if the silo that owned the relevant directory partition had just died.
 /// </summary>
 internal sealed class NoDirectory : IGrainDirectory
 {

@@ -5,8 +5,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Tracks which silo hosts each node of the store, as far as this silo knows. Without slots, a node is on the silo of
-/// its name. A slot is where the registry's latest table says. Any thread may call it.
+/// Tracks which silo hosts each node of the store, as far as this silo knows. Without slots, a node runs on the silo
+/// with the same name. With slots, the slot registry's latest table gives the location. Thread-safe.
 /// </summary>
 internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IOptions<OrleansRaftOptions> options)
 {
@@ -58,7 +58,9 @@ internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IO
     public IReadOnlyList<SiloAddress> Others() => [.. _table.Slots.Select(slot => Find(new NodeName(slot.Slot)))
         .OfType<SiloAddress>().Distinct().Where(address => !address.Equals(self.SiloAddress))];
 
-    /// <summary>Says where a node was last, for the message that it cannot be reached.</summary>
+    /// <summary>
+    /// Describes a node's last known location, for the error message when the node cannot be reached.
+    /// </summary>
     public string Describe(NodeName node) => (_areSlots, HolderOf(node)) switch
     {
         (false, _) => $"Silo {node} is not up. The silos that are up: {silos.Describe()}.",

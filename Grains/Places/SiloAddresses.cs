@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Grains;
 
 /// <summary>Finds the address of a silo by its name. The name stays the same, while the address changes with every
-/// start. Any thread may call it.</summary>
+/// start. Thread-safe.</summary>
 internal sealed class SiloAddresses(IClusterMembershipService membership)
 {
     private volatile Known? _known;

@@ -5,9 +5,10 @@ using Orleans.Runtime.Placement;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Places a grain on the silo that its key names, so that the caller chooses the silo. No grain directory is used, so
-/// no call waits for one when a silo dies. Orleans remembers for minutes where a grain is. That is wrong only if the
-/// silo was started again at another address; then one call fails, and Orleans forgets the old place.
+/// Places a grain on the silo named in its key, so that the caller chooses the silo. No grain directory is used, so no
+/// call has to wait for the directory when a silo dies. Orleans caches a grain's location for minutes. The cached
+/// location becomes stale only if the silo restarts at a different address; then one call fails and Orleans drops the
+/// entry.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Serializable, GenerateSerializer, Immutable]

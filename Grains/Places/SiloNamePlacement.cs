@@ -5,8 +5,8 @@ using Orleans.Runtime.Placement;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Places a grain on the silo that hosts the node named in its key. The grain is in no grain directory. Otherwise the
-/// death of another silo, which loses a part of the directory, could deactivate it.
+/// Places a grain on the silo that hosts the node named in its key. The grain is not registered in a grain directory.
+/// If it were, it could be deactivated when another silo dies and that silo's directory partition is lost.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Serializable, GenerateSerializer, Immutable]

@@ -2,8 +2,11 @@ using Orleans.Metadata;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Tells whether a silo of version 0.1.0 is up. The controller hears only from nodes. But a silo without a slot
-/// can be given one at any time, and must then be able to read it.</summary>
+/// <summary>
+/// Tells whether a silo of version 0.1.0 is up. The controller cannot tell by itself, because only nodes report to it.
+/// A silo that hosts no node matters too: it can be assigned a slot at any time, and must then be able to read the
+/// slot's data.
+/// </summary>
 internal sealed class SiloVersions(IClusterManifestProvider manifests, SiloAddresses silos)
 {
     private static readonly GrainType s_kvGrain = GrainType.Create("kv");

@@ -38,8 +38,8 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
     }
 
     /// <summary>
-    /// The node read its clock at some moment between question and answer. So only the distance from that interval is
-    /// certain to be a clock offset.
+    /// Estimates a node's clock offset. The node read its clock at some moment between the request and the reply, so
+    /// only the amount by which its time lies outside that interval is certain to be an offset.
     /// </summary>
     internal static TimeSpan OffsetOf(DateTimeOffset time, DateTimeOffset asked, DateTimeOffset answered) =>
         time < asked ? time - asked : time > answered ? time - answered : TimeSpan.Zero;

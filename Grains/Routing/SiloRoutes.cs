@@ -5,7 +5,7 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>
 /// This silo's view of the cluster and of where groups are. It comes from a local node or, if there is none, from
-/// another silo. For clients and other silos, each version is encoded once.
+/// another silo. Each version is encoded once and then reused in replies to clients and other silos.
 /// </summary>
 internal sealed class SiloRoutes(SiloNodes nodes)
 {

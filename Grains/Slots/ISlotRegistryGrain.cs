@@ -1,18 +1,22 @@
 namespace Orleans.Raft.Grains;
 
-/// <summary>Keeps the table of which silo holds which slot. Its key is the name of the silo that it is on. Only the
-/// registry on the silo whose name sorts first has the table.</summary>
+/// <summary>
+/// Keeps the table of which silo holds which slot. The grain key is the name of the silo on which the grain runs. Only
+/// one registry is in charge of the table: the one on the silo whose name sorts first.
+/// </summary>
 [Alias("Orleans.Raft.ISlotRegistryGrain")]
 internal interface ISlotRegistryGrain : IGrainWithStringKey
 {
-    /// <summary>Says that a silo takes slots, and waits for a newer table than version <paramref name="seen"/>. Null if
-    /// there is none for some seconds, or if another silo keeps the table. A silo that calls this in a loop learns of
-    /// every change.</summary>
+    /// <summary>
+    /// Registers a silo as willing to host slots, and waits for a table newer than version <paramref name="seen"/>.
+    /// Returns null if the table does not change for a few seconds, or if another silo is in charge of it. A silo that
+    /// calls this in a loop learns of every change.
+    /// </summary>
     [Alias("WaitForTable"), ResponseTimeout("00:00:05")]
     Task<SlotTable?> WaitForTable(SlotCandidate candidate, long seen);
 
-    /// <summary>Says that a silo has stopped a slot that it had to release. May be repeated.</summary>
-    /// <param name="number">The <see cref="SlotRow.Number"/> of the row that asked for it.</param>
+    /// <summary>Reports that a silo has stopped a slot that it was asked to release. Idempotent.</summary>
+    /// <param name="number">The <see cref="SlotRow.Number"/> of the row that requested the release.</param>
     [Alias("Release"), ResponseTimeout("00:00:03")]
     Task Release(string slot, long number);
 

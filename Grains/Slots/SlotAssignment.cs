@@ -2,10 +2,10 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>Decides which silo holds which slot: a pure function.</summary>
 /// <remarks>
-/// A slot whose silo is gone goes to the silo with the fewest slots. Among several such silos it prefers one that
-/// already has a slot of the same zone: the replicas of a group are spread over zones, so they stay on different silos.
-/// After that, the name that sorts first decides. If a silo has at least two slots more than another one, it has to
-/// release one slot. Only one slot at a time is released, and no other slot moves.
+/// A slot whose silo is gone goes to the silo with the fewest slots. In a tie, a silo that already has a slot of the
+/// same zone is preferred. A group's replicas are spread over zones, so keeping each zone together keeps the replicas
+/// on different silos. Remaining ties go to the name that sorts first. If a silo has at least two slots more than
+/// another silo, it must release a slot. Only one slot is released at a time, and no other slot moves.
 /// </remarks>
 internal static class SlotAssignment
 {
@@ -111,7 +111,7 @@ internal static class SlotAssignment
         private bool HasZone(SlotCandidate candidate, string zone) =>
             Array.Exists(rows, row => row.Holder == candidate.Silo && IsSameZone(row.Zone, zone));
 
-        /// <summary>Two slots without a zone do not share one.</summary>
+        /// <summary>Two slots that have no zone do not count as being in the same zone.</summary>
         private static bool IsSameZone(string one, string other) => one.Length > 0 && one == other;
     }
 }

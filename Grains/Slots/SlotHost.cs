@@ -72,7 +72,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     private Task EndAllAsync(bool crashes) =>
         Task.WhenAll(nodes.Hosted.Select(node => nodes.EndAsync(node.Name, crashes)));
 
-    /// <summary>Asks other silos about the cluster while no node here knows it.</summary>
+    /// <summary>Fetches the cluster's state from other silos as long as no local node is part of the cluster.</summary>
     private async Task AskAboutClusterAsync()
     {
         Guid seen = Guid.Empty;
@@ -165,8 +165,10 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         await _registry.ReleaseAsync(row);
     }
 
-    /// <summary>Stops a slot that another silo has opened. The slot stays closed here until the registry has answered a
-    /// new question about who holds it.</summary>
+    /// <summary>
+    /// Stops a slot that another silo has opened. The local slot table may be stale, so this silo does not reopen the
+    /// slot until the registry has answered a new request for the table.
+    /// </summary>
     private async Task EndFencedAsync(NodeName slot)
     {
         SlotLog.Fenced(logger, _self.Silo, slot);
@@ -195,7 +197,8 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     private async Task DelayAsync(TimeSpan time) => await Task.Delay(time, _stopping.Token)
         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-    /// <summary>Why a slot is not opened yet.</summary>
-    /// <param name="Question">The slot stays closed until the registry has answered a later question than this.</param>
+    /// <summary>Delays reopening a slot after a failure, or after the slot was fenced.</summary>
+    /// <param name="Question">A request number. The slot stays closed until the registry has answered a request with a
+    /// higher number.</param>
     private readonly record struct Pause(long Since, long Question);
 }

@@ -2,12 +2,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Asks the registry which silo holds which slot, again and again, and keeps <see cref="NodePlaces"/> up to
-/// date. Any thread may call it.</summary>
+/// <summary>
+/// Long-polls the registry for the table of which silo holds which slot, and keeps <see cref="NodePlaces"/> up to date.
+/// Each poll is called a question. Thread-safe.
+/// </summary>
 internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos, IGrainFactory grains, ILogger logger)
     : IDisposable
 {
-    /// <summary>How long to wait after a question without an answer.</summary>
+    /// <summary>How long to wait before retrying when the registry did not answer.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(3);
@@ -37,7 +39,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
 
     public void Dispose() => _asking?.Dispose();
 
-    /// <summary>Whether a later question than this one was answered.</summary>
+    /// <summary>Whether the registry has answered a question with a higher number than the given one.</summary>
     public bool HasAnsweredAfter(long question) => Interlocked.Read(ref _lastAnswered) > question;
 
     /// <summary>Keeps asking for the table until <paramref name="stopping"/> is cancelled.</summary>
@@ -55,8 +57,8 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
                 SlotTable? table = await call;
                 if (table is not null) places.Learn(table);
                 Interlocked.Exchange(ref _lastAnswered, question);
-                // An immediate empty answer comes from a silo that does not keep the table. This silo may not know yet
-                // which one does.
+                // An immediate null means that the silo we asked is not in charge of the table. Pause before retrying,
+                // because this silo may not know yet where the table has moved.
                 if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
             }
             if (call.IsFaulted) SlotLog.NoTable(logger, self.Silo.Silo, call.Exception!.InnerException!.Message);
@@ -95,7 +97,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
         }
     }
 
-    /// <summary>An exception that the call throws at once becomes the result of the task.</summary>
+    /// <summary>Turns an exception that the call throws synchronously into a faulted task.</summary>
     private async Task<SlotTable?> WaitForTableAsync(SlotCandidate self) =>
         await Registry.WaitForTable(self, places.Table.Version);
 }

@@ -6,9 +6,10 @@ using Orleans.Storage;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Keeps the table of slots in grain storage and changes it as <see cref="SlotAssignment"/> says. Two silos may both
-/// consider themselves first by name for a while. Then the storage takes the changes of one registry, and the other one
-/// reads the table again. In any case, only the silo that opened a slot's storage last can work with it.
+/// Keeps the table of slots in grain storage and updates it using <see cref="SlotAssignment"/>. The silo whose name
+/// sorts first is in charge, but for a while two silos may both believe that they are first. The storage then accepts
+/// the write of only one registry, and the other registry rereads the table. Either way, a slot can be used only by the
+/// silo that opened its storage last.
 /// </summary>
 [Reentrant, KeepAlive, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silos, ILocalSiloDetails self,
@@ -37,7 +38,7 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     // When the registry began to wait for a running silo to say whether it takes slots.
     private long? _incompleteSince;
 
-    // Whether the stored table may differ from this one.
+    // Whether the stored table may differ from the copy in memory.
     private bool _isInDoubt;
     private bool _isKeeper;
 
@@ -120,8 +121,9 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     }
 
     /// <summary>
-    /// Called when another silo's registry keeps the table. Answers the silos that wait here, so that they ask the new
-    /// keeper. That keeper may change the table, so this registry must reread it before taking over again.
+    /// Called when another silo's registry is in charge of the table. Completes the calls that are waiting here, so
+    /// that their callers turn to the other registry. The other registry may change the table, so this registry must
+    /// reread it before taking over again.
     /// </summary>
     private void StopKeeping()
     {
@@ -149,9 +151,11 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
         waiting.SetResult();
     }
 
-    /// <summary>Whether all silos that are up have said whether they take slots, or had time to. A silo may have just
-    /// started, or not have found this registry yet. A slot that goes to another silo meanwhile would soon move
-    /// again.</summary>
+    /// <summary>
+    /// Whether every running silo has said if it accepts slots, or has had enough time to do so. A silo may have just
+    /// started, or may not have found this registry yet. Slots that were assigned without waiting for it would soon
+    /// have to move again.
+    /// </summary>
     private bool AreAllKnown(HashSet<string> up)
     {
         if (up.All(address => _candidates.ContainsKey(address) || _left.Contains(address)))
@@ -172,7 +176,7 @@ internal static partial class RegistryLog
     [LoggerMessage(121, LogLevel.Information, "Slots, version {Version}: {Slots}")]
     public static partial void Changed(ILogger logger, long version, string slots);
 
-    [LoggerMessage(122, LogLevel.Warning, "The registry of slots on {Silo} cannot use its grain storage and tries again; "
+    [LoggerMessage(122, LogLevel.Warning, "The registry of slots on {Silo} cannot use its grain storage; retrying. The "
         + "slots stay where they are: {Why}")]
     public static partial void NotWritten(ILogger logger, Exception failure, string silo, string why);
 }

@@ -6,8 +6,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Which silos have said that they are about to stop. They are given no leadership any more, and silos that stop at the
-/// same time do not wait for each other. Any thread may call it.
+/// Tracks the silos that have announced that they are about to stop. Leadership is no longer transferred to them, so
+/// silos that stop at the same time do not wait for each other to take over. Thread-safe.
 /// </summary>
 internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalSiloDetails self,
     SiloTransportClient transports, ILogger<Departures> logger)
@@ -15,7 +15,7 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan GrainsLimit = TimeSpan.FromSeconds(20);
 
-    // The value tells a silo from a later run at the same endpoint.
+    // The full address distinguishes the stopping silo from a restarted silo at the same endpoint.
     private readonly ConcurrentDictionary<IPEndPoint, SiloAddress> _leaving = new();
 
     private readonly TaskCompletionSource _grainsGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -23,15 +23,17 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
     /// <summary>Completes when this silo, which is stopping, no longer needs the store for its own grains.</summary>
     public Task GrainsGone => _grainsGone.Task;
 
-    /// <summary>A silo says that it is about to stop.</summary>
+    /// <summary>Records that a silo is about to stop.</summary>
     public void Note(SiloAddress silo) => _leaving[silo.Endpoint] = silo;
 
-    /// <summary>Whether the silo that hosts a node is about to stop, or has.</summary>
+    /// <summary>Whether the silo that hosts a node is about to stop or has already stopped.</summary>
     public bool IsLeaving(NodeName node) => places.Find(node) is not { } silo
         || (_leaving.TryGetValue(silo.Endpoint, out SiloAddress? left) && left.Equals(silo));
 
-    /// <summary>Tells all other silos that this one is about to stop: at least once, and again and again until
-    /// <paramref name="done"/> completes, because a message may get lost.</summary>
+    /// <summary>
+    /// Tells all other silos that this silo is about to stop. Messages can get lost, so the announcement is sent at
+    /// least once and repeated until <paramref name="done"/> completes.
+    /// </summary>
     public async Task AnnounceAsync(Task done)
     {
         do
@@ -43,9 +45,11 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
         while (!done.IsCompleted);
     }
 
-    /// <summary>Called when this silo's grains are gone. Waits until those of all other stopping silos are gone too,
-    /// because they may need this silo's replicas for a majority. A call that fails ends the wait for that
-    /// silo.</summary>
+    /// <summary>
+    /// Called after this silo's grains have been deactivated. Waits until all other stopping silos have deactivated
+    /// their grains too, because those grains may need this silo's replicas for a majority. If a call to a silo fails,
+    /// the wait for that silo ends.
+    /// </summary>
     public async Task WaitForOthersAsync(CancellationToken cancellationToken)
     {
         _grainsGone.TrySetResult();
@@ -68,7 +72,7 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
         {
             await transports.Of(silo).NoteLeaving(self.SiloAddress);
         }
-        // A silo that cannot be told is stopping too, or learns it from Orleans' membership.
+        // An unreachable silo is either stopping too, or will learn of the stop through Orleans' membership.
 #pragma warning disable CA1031
         catch (Exception failure)
 #pragma warning restore CA1031

@@ -1,16 +1,17 @@
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Decides which frames to a silo need a reply. Most do not, because a reply costs as much as a frame. But frames must
-/// not pile up at a silo that hangs. So now and then a frame waits for its reply, which also confirms all frames before
-/// it. If no reply comes, every frame waits for one until one comes again. Any thread may call it.
+/// Flow control for the frames sent to one silo. Most frames are sent one-way, because a reply costs as much as a
+/// frame. To keep frames from piling up at a silo that hangs, the sender periodically waits for a reply, which also
+/// confirms all earlier frames. After a missing reply, every frame requires a reply until the silo responds again.
+/// Thread-safe.
 /// </summary>
 internal sealed class FrameWindow
 {
-    /// <summary>Of so many frames, the last one waits for a reply.</summary>
+    /// <summary>At least one frame in this many requires a reply.</summary>
     public const int MaxFrames = 16;
 
-    /// <summary>How many bytes may be sent without a reply. The frame that exceeds this waits for one.</summary>
+    /// <summary>How many bytes may be sent unconfirmed. The frame that exceeds this limit requires a reply.</summary>
     public const int MaxBytes = 1 << 20;
 
     private readonly Lock _lock = new();
@@ -18,8 +19,10 @@ internal sealed class FrameWindow
     private long _bytes;
     private bool _isSilent;
 
-    /// <summary>Whether the next frame needs no reply. If it does, call <see cref="NoteReply"/> with the
-    /// outcome.</summary>
+    /// <summary>
+    /// Returns true if the next frame may be sent one-way. Otherwise the caller must wait for a reply and pass the
+    /// outcome to <see cref="NoteReply"/>.
+    /// </summary>
     public bool TryPass(int bytes)
     {
         lock (_lock)

@@ -4,8 +4,10 @@ using Orleans.Services;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>What a silo's nodes receive from other silos. Each silo has one, which is called by the silo's address,
-/// without a grain directory.</summary>
+/// <summary>
+/// The grain service through which a silo's nodes receive messages from other silos. Each silo has one instance, which
+/// callers reach by silo address, without a grain directory.
+/// </summary>
 [Alias("Orleans.Raft.ISiloTransport")]
 internal interface ISiloTransport : IGrainService
 {
@@ -14,7 +16,7 @@ internal interface ISiloTransport : IGrainService
     [Alias("Deliver"), ResponseTimeout("00:00:01")]
     Task Deliver([Immutable] PooledFrame frame, string node);
 
-    /// <summary>Does the same without a reply; see <see cref="FrameWindow"/>.</summary>
+    /// <summary>Delivers a frame one-way, without a reply; see <see cref="FrameWindow"/>.</summary>
     [Alias("Pass"), OneWay]
     Task Pass([Immutable] PooledFrame frame, string node);
 
@@ -26,9 +28,11 @@ internal interface ISiloTransport : IGrainService
     [Alias("GetView"), ResponseTimeout("00:00:01")]
     Task<SiloViewMessage> GetView(string node);
 
-    /// <summary>What this silo's nodes know of the cluster. Answers when the groups' ranges differ from version
-    /// <paramref name="seen"/>, and after some seconds in any case. Null if no node here is part of the
-    /// cluster.</summary>
+    /// <summary>
+    /// Returns this silo's view of the cluster as soon as the groups' ranges differ from version
+    /// <paramref name="seen"/>, or after a few seconds at the latest. Null if no node on this silo is part of the
+    /// cluster.
+    /// </summary>
     [Alias("WaitForKnowledge"), ResponseTimeout("00:00:05")]
     Task<StoreKnowledgeMessage?> WaitForKnowledge(Guid seen);
 
@@ -41,7 +45,9 @@ internal interface ISiloTransport : IGrainService
     Task<bool> HasGrains();
 }
 
-/// <summary>What a silo without a node needs to know to serve clients, in the store's own formats.</summary>
+/// <summary>
+/// The cluster information that a silo without a node needs to serve clients, in the store's own formats.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StoreKnowledge")]
 internal sealed record StoreKnowledgeMessage([property: Id(0)] byte[] Formation, [property: Id(1)] byte[]? MetaGroup,
     [property: Id(2)] RoutesMessage Routes);

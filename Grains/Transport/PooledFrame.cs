@@ -7,8 +7,8 @@ using Orleans.Serialization.WireProtocol;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// A frame on its way through Orleans, in a rented array. A new array for each frame on each side would be most of a
-/// silo's garbage, and large ones cause full collections.
+/// A frame in transit through Orleans, held in a pooled array. Allocating an array per frame on both sender and
+/// receiver would produce most of a silo's garbage, and large arrays cause full collections.
 /// </summary>
 /// <remarks>The bytes can be taken once. If Orleans sends a message again, its frame is empty and counts as lost. If
 /// Orleans drops a message, the array is collected like any other.</remarks>

@@ -7,9 +7,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Sends frames to other silos. Each link sends one frame at a time, and now and then waits until the frame has arrived
-/// or counts as lost (<see cref="FrameWindow"/>). So a silo that hangs is sent one frame per timeout and link, and a
-/// silo that is known to be gone is sent nothing.
+/// Sends frames to other silos. Each link sends one frame at a time, and periodically waits until a frame is confirmed
+/// or times out (<see cref="FrameWindow"/>). As a result, each link sends only one frame per timeout period to a silo
+/// that hangs. Nothing is sent to a silo that is known to be gone.
 /// </summary>
 internal sealed class SiloNetwork(
     NodePlaces places, SiloTransportClient transports, IOptions<OrleansRaftOptions> options,
@@ -22,11 +22,13 @@ internal sealed class SiloNetwork(
             ? DeliverAsync(to, address, frame)
             : ValueTask.CompletedTask;
 
-    /// <summary>Whether a node is on no silo that could be asked.</summary>
+    /// <summary>Whether a node is unreachable because no running or stopping silo hosts it.</summary>
     public bool IsAway(NodeName node) => (places.Find(node) ?? places.FindLeaving(node)) is null;
 
-    /// <summary>Asks a replica on a silo that is shutting down, where it has no grain any more. Null if the node is on
-    /// no such silo.</summary>
+    /// <summary>
+    /// Sends a request to a replica whose silo is shutting down, and which therefore no longer has a grain. Returns
+    /// null if the node is not on such a silo.
+    /// </summary>
     public Task<GroupReplyMessage>? AskLeaving(NodeName node, GroupId group, GroupRequest request) =>
         places.FindLeaving(node) is { } address
             ? SiloAt(address).Transport.Execute(group.Value, (byte)request.Kind, request.Batch.ToArray())
@@ -65,7 +67,7 @@ internal sealed class SiloNetwork(
             else await silo.Transport.Pass(frame, to.Value);
             if (waits) silo.Window.NoteReply(came: true);
         }
-        // A lost frame is no error: Raft sends its content again if it still matters.
+        // A lost frame is not an error: Raft resends the content if it is still needed.
 #pragma warning disable CA1031
         catch (Exception failure)
 #pragma warning restore CA1031
@@ -79,7 +81,7 @@ internal sealed class SiloNetwork(
     {
         if (_silos.TryGetValue(address, out RemoteSilo? known)) return known;
         var silo = new RemoteSilo(transports.Of(address), new FrameWindow());
-        // What belongs to earlier runs of the same silo is dropped.
+        // Drop the entries for earlier runs of the same silo.
         _silos = new Dictionary<SiloAddress, RemoteSilo>(_silos.Where(w => !w.Key.Endpoint.Equals(address.Endpoint)))
         {
             [address] = silo,
@@ -96,7 +98,7 @@ internal static partial class NetworkLog
     [LoggerMessage(70, LogLevel.Debug, "A frame of {Bytes} bytes to {Node} is lost: {Why}")]
     public static partial void Lost(ILogger logger, NodeName node, int bytes, string why);
 
-    [LoggerMessage(69, LogLevel.Error, "{Node} could not take a frame")]
+    [LoggerMessage(69, LogLevel.Error, "{Node} could not process a frame")]
     public static partial void NotTaken(ILogger logger, Exception failure, string node);
 
     [LoggerMessage(71, LogLevel.Debug, "{Node} did not report its status: {Why}")]

@@ -5,19 +5,26 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Any thread may call it.</summary>
+/// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Thread-safe.</summary>
 /// <param name="isHere">Whether this silo hosts a node.</param>
 internal sealed class BundleServer(
     Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeProvider time)
 {
-    /// <summary>After its first reply, a bundle waits twice as long as that reply took, within these bounds.</summary>
+    /// <summary>
+    /// Once the first group has replied, a bundle waits for the others for twice as long as that reply took, clamped to
+    /// these bounds.
+    /// </summary>
     internal static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan MostPatience = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A reply of this size takes no more answers; the client collects the others.</summary>
+    /// <summary>
+    /// Once a reply has reached this size, no more answers are added. The client fetches the rest separately.
+    /// </summary>
     internal const int FullReplyBytes = 4 << 20;
 
-    /// <summary>How long replies can be collected. No client waits longer for a call.</summary>
+    /// <summary>
+    /// How long omitted replies are kept for the client to fetch. No client waits longer than this for a call.
+    /// </summary>
     private static readonly TimeSpan TicketLifetime = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<Guid, Task<GroupReply>?[]> _uncollected = new();
@@ -33,7 +40,7 @@ internal sealed class BundleServer(
 
         await Task.WhenAny(replies);
         long patience = Math.Clamp(2 * time.GetElapsedTime(began).Ticks, LeastPatience.Ticks, MostPatience.Ticks);
-        // A batch that failed throws when it is collected.
+        // Do not throw here. The exception of a failed batch is thrown when the client fetches that batch's reply.
         await Task.WhenAll((Task[])replies).WaitAsync(new TimeSpan(patience), time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 

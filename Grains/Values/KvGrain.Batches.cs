@@ -10,7 +10,8 @@ internal sealed partial class KvGrain : IBundleGrain
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) =>
         ToMessage(await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
 
-    // On the loop, all batches reach their replicas before the first one's turn, so they share frames and a flush.
+    // Runs on the node loop, so that all batches are delivered before any of their replicas runs. The batches then
+    // share network frames and a disk flush.
     public Task<BundleReplyMessage> ExecuteMany(byte kind, uint[] groups, byte[][] batches) => Task.Factory.StartNew(
         () => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches),
         CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();

@@ -9,7 +9,7 @@ internal sealed partial class KvGrain
     private const int MaxReadKeys = 10_000;
     private const int MaxReadBytes = 16 << 20;
 
-    /// <summary>Bounds the memory that a call takes before its answer turns out too large.</summary>
+    /// <summary>Limits how much memory a call can use before it detects that its result is too large.</summary>
     private const int ReadsAtOnce = 128;
 
     public Task<KvVersionedValue?> Read(byte[] key, KvFamily family, KvConsistency consistency) =>

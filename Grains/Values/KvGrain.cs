@@ -53,7 +53,7 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
                 $"PageRows is {scan.PageRows}; it must be 1 to {MaxPageRows}.");
         var rows = new List<KvRow>();
         int bytes = 0;
-        // One row more than a page holds shows whether another page follows.
+        // Read one extra row to find out whether another page follows.
         var options =
             new ScanOptions((ColumnFamily)scan.Family, (Consistency)scan.Consistency, scan.PageRows + 1, scan.Reverse);
         await foreach (KeyValueEntry row in store.Client.ScanAsync(scan.Start, scan.End, options))
@@ -69,7 +69,9 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         return new KvPage([.. rows], null);
     });
 
-    /// <summary>Turns the store's exceptions into the one that every Orleans client can read.</summary>
+    /// <summary>
+    /// Converts the store's exceptions to <c>KvGrainException</c>, which every Orleans client can deserialize.
+    /// </summary>
     private static async Task GuardAsync(Func<Task> call, [CallerMemberName] string operation = "")
     {
         RequestMeasurement measured = RequestMetrics.Begin(operation);

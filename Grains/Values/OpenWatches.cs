@@ -5,8 +5,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// The watches of callers of <see cref="IKvGrain.GetChanges"/>. A watch stays open between two calls, so that it keeps
-/// up with its groups while its own range does not change. Any thread may call this class.
+/// Holds the watches opened through <see cref="IKvGrain.GetChanges"/>. A watch stays open between calls, so that its
+/// position in each group keeps advancing even when nothing changes in the watched range. Thread-safe.
 /// </summary>
 /// <param name="stopping">Ends waiting calls, which would otherwise delay the silo's stop.</param>
 internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stopping)
@@ -20,7 +20,8 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
     /// <summary>How long a watch waits for its next call.</summary>
     private static readonly TimeSpan s_keptFor = TimeSpan.FromSeconds(10);
 
-    // A cursor is used once. A call that is repeated after a lost reply finds none, and goes on from its token.
+    // Each cursor is valid for one call. A call that is retried after a lost reply does not find its cursor, and opens
+    // a new watch from its token.
     private readonly ConcurrentDictionary<Guid, (OpenWatch Watch, Timer Expiry)> _kept = new();
 
     public async Task<KvChangePage> GetChangesAsync(KvWatch asked)
@@ -83,10 +84,10 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
         public bool IsAt(KvWatch asked) => asked.Token == Position.Token
             && asked.Start.AsSpan().SequenceEqual(Position.Start) && asked.End.AsSpan().SequenceEqual(Position.End);
 
-        /// <summary>Waits some time for a change, and returns it with those that have arrived with it.</summary>
+        /// <summary>Waits a limited time for a change, then returns a page of the changes that are available.</summary>
         public async Task<KvChange[]> ReadAsync()
         {
-            // A failure of the watch is thrown in the loop.
+            // Do not throw here. If the watch has failed, the loop below throws its exception.
             await ((Task)_next).WaitAsync(s_longestWait).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             var page = new List<KvChange>();

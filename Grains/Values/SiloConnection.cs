@@ -24,11 +24,13 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await nodes.RecoverAsync(recover);
-        // A slot learns only from its storage that another silo has opened it, so a lease proves nothing.
+        // Lease reads are unsafe with slots: a slot finds out that another silo has taken it over only when it accesses
+        // its storage.
         if (nodes.Options.Slots is not null && request.Kind == RequestKind.LeaseRead)
             request = request with { Kind = RequestKind.LinearizableRead };
-        // The routes do not contain the meta group; only nodes know where it is. A silo without a replica of a group
-        // learns of its splits and merges only from its nodes, or from another silo's.
+        // Refresh the routes in two cases. The meta group is not in the range map, so its location must come from a
+        // node. And a silo that has no replica of a group learns of the group's splits and merges only through the
+        // ranges that its own nodes, or another silo's nodes, report.
         RouteTable? current = group == GroupId.Meta || !ReferenceEquals(_seen, known.Known?.Ranges)
             ? Refresh()
             : _routes;

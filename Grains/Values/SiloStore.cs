@@ -8,14 +8,14 @@ namespace Orleans.Raft.Grains;
 /// <summary>Runs clients' requests on the store.</summary>
 internal sealed class SiloStore : IAsyncDisposable
 {
-    private readonly RequestJoiner _combiner;
+    private readonly RequestJoiner _joiner;
 
     public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime)
     {
         var connection = new SiloConnection(nodes, routes, grains);
-        _combiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
+        _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
         Bundles = new BundleServer(ExecuteAsync, node => nodes.Find(node) is not null, TimeProvider.System);
-        // The client's lanes already batch all calls of this silo, so it does not go through the combiner.
+        // This client bypasses the request joiner, because it already batches all calls made on this silo.
         Client = new KvClient(connection, TimeProvider.System, TaskScheduler.Default, nodes.Options.Client,
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
@@ -30,14 +30,14 @@ internal sealed class SiloStore : IAsyncDisposable
 
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
-        RequestMetrics.AreOn ? MeasureAsync(group, request) : _combiner.ExecuteAsync(group, request);
+        RequestMetrics.AreOn ? MeasureAsync(group, request) : _joiner.ExecuteAsync(group, request);
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
     private async Task<GroupReply> MeasureAsync(GroupId group, GroupRequest request)
     {
         RequestMeasurement measured = RequestMetrics.Begin("Execute");
-        GroupReply reply = await _combiner.ExecuteAsync(group, request);
+        GroupReply reply = await _joiner.ExecuteAsync(group, request);
         measured.End(reply.Status.ToString());
         return reply;
     }

@@ -4,8 +4,10 @@ using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Reaches the open watches of the silo that the key names. A client's calls enter through all gateways in
-/// turn, but its watch stays on one silo.</summary>
+/// <summary>
+/// Gives access to the open watches on the silo named by the grain key. This is needed because a client's calls rotate
+/// through all gateways, while its watch stays on one silo.
+/// </summary>
 [Alias("Orleans.Raft.IWatchGrain")]
 internal interface IWatchGrain : IGrainWithStringKey
 {
