@@ -3,19 +3,22 @@ using System.ComponentModel;
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
-/// Takes a bundle: the client library's batches for several groups that one silo leads, in one message. The grains of
-/// <see cref="IKvGrain"/> have this interface on silos whose replies set <see cref="GroupReplyMessage.TakesBundles"/>.
+/// Lets the client library send batches for several groups in one message, called a bundle, to the silo that leads
+/// those groups. The <see cref="IKvGrain"/> grain also implements this interface, but not on older silos. A silo that
+/// supports it sets <see cref="GroupReplyMessage.TakesBundles"/> in its replies.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IBundleGrain")]
 public interface IBundleGrain : IGrainWithIntegerKey
 {
-    /// <summary>Runs each batch in its group, as <see cref="IKvGrain.Execute"/> does. The reply does not wait for a
-    /// group that is much slower than the first.</summary>
+    /// <summary>
+    /// Runs each batch in its group, as <see cref="IKvGrain.Execute"/> does. If a group is much slower than the first
+    /// group to answer, the call returns without that group's answers.
+    /// </summary>
     [Alias("ExecuteMany"), ResponseTimeout("00:00:02")]
     Task<BundleReplyMessage> ExecuteMany(byte kind, [Immutable] uint[] groups, [Immutable] byte[][] batches);
 
-    /// <summary>The reply to a batch whose answers the bundle's reply left out.</summary>
+    /// <summary>Fetches the reply to a batch whose answers were missing from the bundle's reply.</summary>
     /// <param name="place">The batch's index in its bundle.</param>
     [Alias("Collect"), ResponseTimeout("00:00:02")]
     Task<GroupReplyMessage> Collect(Guid ticket, int place);
@@ -23,8 +26,9 @@ public interface IBundleGrain : IGrainWithIntegerKey
 
 /// <summary>The reply to a bundle.</summary>
 /// <param name="Answers">
-/// For each batch, the answers of its group's leader on this silo. Null if the batch is late, had any other outcome, or
-/// did not fit; <see cref="IBundleGrain.Collect"/> then returns its reply.
+/// One item per batch, holding the answers from the group's leader on this silo. An item is null if the batch did not
+/// finish in time, was not answered by a leader on this silo, or did not fit into the message. Call
+/// <see cref="IBundleGrain.Collect"/> to get the reply to such a batch.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.BundleReply")]

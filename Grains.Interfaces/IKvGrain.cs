@@ -26,7 +26,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     Task<byte[]?> Get([Immutable] byte[] key, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
-    /// <summary>Removes a key. It is no error if the key is missing.</summary>
+    /// <summary>Removes a key. A missing key is not an error.</summary>
     [Alias("Delete")]
     Task Delete([Immutable] byte[] key, KvFamily family = KvFamily.Default);
 
@@ -57,9 +57,11 @@ public interface IKvGrain : IGrainWithIntegerKey
         KvConsistency consistency = KvConsistency.Linearizable) =>
         throw new NotSupportedException($"{GetType().Name} does not implement Read.");
 
-    /// <summary>Reads many keys, each at its own moment. To read them as of one moment, use
-    /// <see cref="KvGrainExtensions.Transact"/>.</summary>
-    /// <param name="keys">At most 10,000, whose values have at most 16 MiB together.</param>
+    /// <summary>
+    /// Reads several keys, each possibly at a different point in time. To read them atomically, use
+    /// <see cref="KvGrainExtensions.Transact"/>.
+    /// </summary>
+    /// <param name="keys">At most 10,000 keys. Their values must not exceed 16 MiB in total.</param>
     /// <returns>One item for each key, in the same order; null for a missing key.</returns>
     [Alias("ReadMany"), NeedsUpgradedSilo]
     Task<KvVersionedValue?[]> ReadMany([Immutable] byte[][] keys, KvFamily family = KvFamily.Default,
@@ -75,16 +77,21 @@ public interface IKvGrain : IGrainWithIntegerKey
     Task<KvTransactionResult> Commit(KvTransaction transaction) =>
         throw new NotSupportedException($"{GetType().Name} does not implement Commit.");
 
-    /// <summary>Waits up to five seconds for changes of a range. Pass the page's <see cref="KvChangePage.Next"/> to get
-    /// the next ones; a call that failed may be repeated. <see cref="KvGrainExtensions.Watch"/> does both.</summary>
+    /// <summary>
+    /// Waits up to five seconds for changes in a range. Pass the page's <see cref="KvChangePage.Next"/> to get the
+    /// following changes. A failed call can safely be retried. <see cref="KvGrainExtensions.Watch"/> handles the paging
+    /// and the retries for you.
+    /// </summary>
     [Alias("GetChanges"), NeedsUpgradedSilo, ResponseTimeout("00:00:30")]
     Task<KvChangePage> GetChanges(KvWatch watch) =>
         throw new NotSupportedException($"{GetType().Name} does not implement GetChanges.");
 
-    // Not in an interface of its own: Orleans finds a method by interface and name, and released clients call it here.
+    // This method cannot move to a separate interface: Orleans identifies a method by its interface and name, and
+    // released clients call it on this interface.
     /// <summary>
-    /// Runs a batch in one group, together with batches of other callers. The client library calls this; applications
-    /// use its <c>IKeyValueStore</c>. The reply says what became of the batch; the call throws no exception for that.
+    /// Runs a batch in one group, together with batches from other callers. This method is for the client library;
+    /// applications use the library's <c>IKeyValueStore</c>. The outcome of the batch is reported in the reply, not as
+    /// an exception.
     /// </summary>
     /// <param name="group">The group's number.</param>
     /// <param name="kind">The store's <c>RequestKind</c>.</param>

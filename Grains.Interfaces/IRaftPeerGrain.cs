@@ -2,8 +2,10 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>One replica of one group, for the store itself. Its key names the group and the node, such as
-/// <c>g1/silo-1</c>, and it is on the silo that hosts the node.</summary>
+/// <summary>
+/// One replica of one group; used only by the store itself. The grain key names the group and the node, such as
+/// <c>g1/silo-1</c>. The grain runs on the silo that hosts the node.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IRaftPeerGrain")]
 public interface IRaftPeerGrain : IGrainWithStringKey

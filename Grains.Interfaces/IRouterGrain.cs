@@ -17,9 +17,11 @@ public interface IRouterGrain : IGrainWithIntegerKey
     [Alias("GetRoutes"), ResponseTimeout("00:00:02")]
     Task<RoutesMessage> GetRoutes();
 
-    /// <summary>Waits until <see cref="GetRoutes"/> would return another version than <paramref name="seen"/>, and
-    /// returns it; null if there is none within three seconds. A client that calls this in a loop learns of every
-    /// change.</summary>
+    /// <summary>
+    /// Waits until <see cref="GetRoutes"/> would return a version other than <paramref name="seen"/>, and returns the
+    /// new routes; null if they do not change within three seconds. A client that calls this in a loop learns of every
+    /// change.
+    /// </summary>
     [Alias("WaitForRoutes"), ResponseTimeout("00:00:05")]
     Task<RoutesMessage?> WaitForRoutes(Guid seen);
 

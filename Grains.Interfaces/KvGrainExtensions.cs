@@ -2,14 +2,14 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Calls that are built on those of <see cref="IKvGrain"/>, and throw the same exceptions.</summary>
+/// <summary>Convenience methods built on <see cref="IKvGrain"/>. They throw the same exceptions as the grain.</summary>
 public static class KvGrainExtensions
 {
     private const int MaxAttempts = 100;
 
     private static readonly TimeSpan s_watchRetryPause = TimeSpan.FromMilliseconds(250);
 
-    // Not overloads of Put and Delete: C# would take the version 0 for a column family.
+    // These are not overloads of Put and Delete, because C# would treat a literal version 0 as a column family.
     /// <summary>Sets a key's value if the key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
     /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
@@ -51,8 +51,10 @@ public static class KvGrainExtensions
             $"Others wrote to the same keys in each of {MaxAttempts} attempts; nothing was written.");
     }
 
-    /// <summary>The changes of a range as they happen: each once, and those of one key in their order. The watch goes
-    /// on until it is cancelled, also when silos stop or cannot be reached.</summary>
+    /// <summary>
+    /// Streams the changes in a range as they happen. Each change is delivered once, and changes to the same key arrive
+    /// in order. The watch continues until it is cancelled, even if silos stop or cannot be reached.
+    /// </summary>
     public static async IAsyncEnumerable<KvChange> Watch(
         this IKvGrain grain, KvWatch watch, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -88,7 +90,8 @@ public static class KvGrainExtensions
         {
             work(Array.ConvertAll(rows, row => row?.Value), transaction);
         }
-        // Reads from different moments can contradict each other. Then the failure is not the work's fault.
+        // The keys were read at different moments, so the callback may have thrown because it saw inconsistent values.
+        // Rethrow only if no key has changed; otherwise retry.
         catch (Exception) when (keys.Length > 1)
         {
             if ((await grain.Commit(RequireUnchanged())).Committed) throw;

@@ -2,8 +2,10 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Silos of 0.1.0 lack this grain method. A call that reaches one fails with the code
-/// <c>UpgradeNeeded</c>.</summary>
+/// <summary>
+/// Marks a grain method that version 0.1.0 does not have. A call that reaches a 0.1.0 silo fails with the code
+/// <c>UpgradeNeeded</c>.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [AttributeUsage(AttributeTargets.Method)]
 [InvokableBaseType(typeof(GrainReference), typeof(Task<>), typeof(RequestForUpgradedSilo<>))]
@@ -21,7 +23,7 @@ public abstract class RequestForUpgradedSilo<TResult> : TaskRequest<TResult>, IO
         {
             await context.Invoke();
         }
-        // Each method has a request type of its own, which such a silo cannot find.
+        // Orleans generates a request type for each method, and a 0.1.0 silo fails to load the type of a newer method.
         catch (TypeLoadException failure) when (failure.Message.Contains(GetMethodName(), StringComparison.Ordinal))
         {
             throw new KvGrainException("UpgradeNeeded",

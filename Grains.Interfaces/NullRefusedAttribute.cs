@@ -22,7 +22,7 @@ public abstract class RequestWithoutNull : TaskRequest, IOutgoingGrainCallFilter
             if (GetArgument(i) is not null) continue;
             string name = GetMethod().GetParameters()[i].Name!;
             throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{name}'; nothing was "
-                + "sent. A value without bytes is an empty array; Delete removes a key.");
+                + "sent. Pass an empty array for an empty value; Delete removes a key.");
         }
         return context.Invoke();
     }

@@ -20,7 +20,7 @@ public enum KvConsistency : byte
     /// saves a round of messages.</summary>
     Lease = 1,
 
-    /// <summary>The read sees what the asked replica has applied. That may be old.</summary>
+    /// <summary>The read sees the state of whichever replica answers it, which may be out of date.</summary>
     Stale = 2,
 }
 
@@ -38,7 +38,7 @@ public sealed record KvWrite(
 
 /// <summary>A range to read: from <paramref name="Start"/> (inclusive) to <paramref name="End"/> (exclusive); empty
 /// bounds are open.</summary>
-/// <param name="PageRows">The most rows of a page, 1 to 10,000; a page also ends after 1 MiB.</param>
+/// <param name="PageRows">The maximum number of rows per page, 1 to 10,000. A page also ends after 1 MiB.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvScan")]
 public sealed record KvScan(
     [property: Id(0)] byte[] Start, [property: Id(1)] byte[] End, [property: Id(2)] int PageRows = 1000,

@@ -1,7 +1,10 @@
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Conditions and writes for <see cref="IKvGrain.Commit"/>. Each method adds one and returns this transaction.
-/// All conditions are checked before the first write. Do not change it while it is being committed.</summary>
+/// <summary>
+/// Conditions and writes for <see cref="IKvGrain.Commit"/>. Each method adds a condition or a write and returns this
+/// transaction. All conditions are checked before the first write. Do not modify a transaction while it is being
+/// committed.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvTransaction")]
 public sealed class KvTransaction
 {
@@ -38,12 +41,12 @@ public sealed class KvTransaction
         byte[] key, byte[] value, TimeSpan? timeToLive = null, KvFamily family = KvFamily.Default) =>
         Add(_writes, new KvTransactionWrite(key, RefuseNull(value), timeToLive, family));
 
-    /// <summary>Removes a key. It is no error if the key is missing.</summary>
+    /// <summary>Removes a key. A missing key is not an error.</summary>
     public KvTransaction Delete(byte[] key, KvFamily family = KvFamily.Default) =>
         Add(_writes, new KvTransactionWrite(key, null, null, family));
 
     private static byte[] RefuseNull(byte[]? value) => value ?? throw new KvGrainException("BadArgument",
-        "The value is null; nothing was sent. A value without bytes is an empty array. For a missing key, use Delete "
+        "The value is null; nothing was sent. Pass an empty array for an empty value. For a missing key, use Delete "
         + "or RequireAbsent.");
 
     private KvTransaction Add<T>(List<T> list, T item)
@@ -54,13 +57,15 @@ public sealed class KvTransaction
 }
 
 /// <summary>A condition that a transaction places on a key.</summary>
-/// <param name="Version">The version that the key must have; 0 if it must be missing. Null if the value decides.</param>
+/// <param name="Version">The version that the key must have; 0 if the key must be missing. Null if the condition checks
+/// the value instead.</param>
 /// <param name="Value">The value that the key must have, if there is no version.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvCondition")]
 public sealed record KvCondition([property: Id(0)] byte[] Key, [property: Id(1)] long? Version,
     [property: Id(2)] byte[]? Value, [property: Id(3)] KvFamily Family);
 
-// Not a new field of KvWrite: a silo of 0.1.0 would skip that field and keep the key for ever.
+// A separate type instead of a new field in KvWrite, because a 0.1.0 silo would ignore an unknown time-to-live field
+// and keep the key for ever.
 /// <summary>One write of a transaction.</summary>
 /// <param name="Value">Null removes the key.</param>
 /// <param name="TimeToLive">Null if the key lives for ever.</param>
@@ -92,7 +97,7 @@ public sealed record KvConflict(
 public sealed record KvWriteResult([property: Id(0)] bool Applied, [property: Id(1)] long Version);
 
 /// <summary>A value with its version.</summary>
-/// <param name="Version">Grows with every write of the key, also across a delete.</param>
+/// <param name="Version">Increases with every write to the key, even if the key was deleted in between.</param>
 /// <param name="TimeLeft">How much longer the key lives unless it is written again; null if it never expires.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvVersionedValue")]
 public sealed record KvVersionedValue(

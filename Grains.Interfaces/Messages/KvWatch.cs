@@ -4,12 +4,14 @@ namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>A range of the default column family to watch: from <paramref name="Start"/> (inclusive) to
 /// <paramref name="End"/> (exclusive); empty bounds are open.</summary>
-/// <param name="Token">The <see cref="KvChange.Token"/> after which to go on; null to begin now.</param>
+/// <param name="Token">The <see cref="KvChange.Token"/> of the change after which to resume; null to start now.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvWatch")]
 public sealed record KvWatch(
     [property: Id(0)] byte[] Start, [property: Id(1)] byte[] End, [property: Id(2)] string? Token = null)
 {
-    /// <summary>Names the watch that a silo keeps open between two calls. Other silos go on from the token.</summary>
+    /// <summary>
+    /// Identifies the watch that a silo keeps open between two calls. Any other silo resumes from the token instead.
+    /// </summary>
     [Id(3), EditorBrowsable(EditorBrowsableState.Never)]
     public Guid Cursor { get; init; }
 
@@ -31,8 +33,10 @@ public sealed record KvWatch(
 [GenerateSerializer, Alias("Orleans.Raft.KvChangeKind")]
 public enum KvChangeKind : byte
 {
-    /// <summary>All later changes follow; read the range now to know its rows. This comes first in a watch without a
-    /// token, and again if the store no longer has all changes since the token.</summary>
+    /// <summary>
+    /// All changes from this point on will be delivered; read the range now to get its current rows. This is the first
+    /// item of a watch without a token. It is also sent if the store no longer has all changes since the token.
+    /// </summary>
     Start = 0,
 
     /// <summary>The key was written.</summary>

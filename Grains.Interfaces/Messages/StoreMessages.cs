@@ -31,7 +31,7 @@ public sealed record GroupReplyMessage(
 public sealed record RoutesMessage(
     [property: Id(0)] byte[][] Groups, [property: Id(1)] byte[]? Limits, [property: Id(2)] Guid Version)
 {
-    /// <summary>The store's <c>RangeMap.Level</c>; 0 from silos that do not know of it.</summary>
+    /// <summary>The cluster's feature level (<c>RangeMap.Level</c>); 0 from older silos that lack this field.</summary>
     [Id(3)]
     public int Level { get; init; }
 }
@@ -43,7 +43,8 @@ public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [pr
 
 /// <summary>The status of one node and its replicas. <paramref name="Node"/> is null if the node did not
 /// answer.</summary>
-/// <param name="Silo">The node's name. Unless it is a slot, its silo has the same name.</param>
+/// <param name="Silo">The node's name. This is also the name of its silo, unless the node is a slot (a node that any
+/// silo can host).</param>
 /// <param name="Host">If the node is a slot, the silo that hosts it; null if none does.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.SiloView")]
@@ -58,9 +59,14 @@ public sealed record NodeStatusMessage(
     [property: Id(0)] long LogBytes, [property: Id(1)] int Snapshots, [property: Id(2)] long MemoryBytes,
     [property: Id(3)] string? Problem)
 {
-    /// <summary>Null from a silo of version 0.1.0, as are the following members; see the store's
-    /// <c>NodeHealth</c>.</summary>
-    /// <remarks>They have no type of their own, because programs of version 0.1.0 must be able to skip them.</remarks>
+    /// <summary>
+    /// The silo's software version. This member and the following ones are null if the silo runs version 0.1.0; see the
+    /// store's <c>NodeHealth</c>.
+    /// </summary>
+    /// <remarks>
+    /// These members are not grouped into a new type, because version 0.1.0 must be able to skip them when it reads the
+    /// message.
+    /// </remarks>
     [Id(4)]
     public string? Version { get; init; }
 
@@ -77,7 +83,7 @@ public sealed record NodeStatusMessage(
     [Id(8)]
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>How far that time was ahead of the clock of the silo that asked.</summary>
+    /// <summary>How far the node's clock was ahead of the clock of the silo that asked for the status.</summary>
     [Id(9)]
     public TimeSpan? ClockOffset { get; init; }
 
