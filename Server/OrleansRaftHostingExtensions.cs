@@ -13,7 +13,7 @@ public static class OrleansRaftHostingExtensions
     /// With no setting the silo runs alone and keeps its data in <c>./data</c>. For several hosts, list three of them
     /// in the setting <c>OrleansRaft:Seeds</c>.
     /// </summary>
-    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder UseOrleansRaft(this ISiloBuilder builder,
         Action<OrleansRaftSiloOptions>? configure = null) =>
         builder.UseOrleansRaftClustering(configure).AddOrleansRaftStore()
@@ -23,7 +23,7 @@ public static class OrleansRaftHostingExtensions
     /// Keeps Orleans' membership table on the silos that <c>OrleansRaft:Seeds</c> lists. The silo gets a stable name,
     /// and does not start if a running silo has that name.
     /// </summary>
-    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder UseOrleansRaftClustering(this ISiloBuilder builder,
         Action<OrleansRaftSiloOptions>? configure = null)
     {
@@ -35,7 +35,7 @@ public static class OrleansRaftHostingExtensions
     /// Makes the silo a node of the key-value store, with any kind of clustering, and registers <c>IKeyValueStore</c>
     /// and health checks. The silo's start waits until the store serves.
     /// </summary>
-    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder AddOrleansRaftStore(this ISiloBuilder builder,
         Action<OrleansRaftSiloOptions>? configure = null)
     {
@@ -44,10 +44,10 @@ public static class OrleansRaftHostingExtensions
     }
 
     /// <summary>
-    /// Sets TLS and access rules. The other methods of this class already apply what the configuration says, so this
-    /// one is needed only for settings in code, or for a silo that calls only <c>AddOrleansRaft</c>.
+    /// Sets TLS options and access rules. The other methods of this class already apply the values from the
+    /// configuration. Call this method only to set them in code, or if the silo calls only <c>AddOrleansRaft</c>.
     /// </summary>
-    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder UseOrleansRaftSecurity(this ISiloBuilder builder,
         Action<OrleansRaftSiloSecurityOptions>? configure = null)
     {

@@ -5,8 +5,9 @@ using Orleans.Serialization;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Enters the cluster before the host creates the silo. Orleans fixes the silo's address then, and a safe address comes
-/// from the membership table. A host's lifetime is the only asynchronous step that runs so early.
+/// Enters the cluster before the host creates the silo. The silo's address cannot change once the silo is created, and
+/// choosing a safe address requires reading the membership table. The host lifetime is the only asynchronous hook that
+/// runs early enough.
 /// </summary>
 internal sealed class EnteringLifetime(
     [FromKeyedServices(nameof(EnteringLifetime))] IHostLifetime inner, IServiceProvider services) : IHostLifetime
@@ -27,7 +28,8 @@ internal sealed class EnteringLifetime(
     {
         await inner.WaitForStartAsync(cancellationToken);
         SeedEntrance entrance = services.GetRequiredService<SeedEntrance>();
-        // Orleans spends much of its start building its serializer. That needs no address, so it runs meanwhile.
+        // Orleans spends much of its startup building its serializer. The serializer does not need the silo's address,
+        // so build it in parallel.
         await Task.WhenAll(Task.Run(services.GetRequiredService<Serializer>, cancellationToken),
             entrance.EnterAsync(cancellationToken));
     }

@@ -24,14 +24,16 @@ internal sealed class LeavingMembershipTable(IMembershipTable inner, ILogger log
     public override async Task<MembershipTableData> ReadAll()
     {
         if (_leaving is null || _latest is not { } latest) return _latest = await Inner.ReadAllAsync();
-        // Orleans ignores a version older than its own, so it tells no other silo of a change that was not written.
+        // The fallback has version 0. Orleans ignores a table older than its own copy, so it does not tell other silos
+        // about a change that was never written.
         return await TryAsync(() => Inner.ReadAllAsync(),
             new MembershipTableData([.. latest.Members], new TableVersion(0, UnavailableEtag)));
     }
 
     public override Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         entry.SiloAddress.Equals(_leaving)
-            // On giving up this returns false. Orleans then reads version 0, and its next update gets true.
+            // The call that gives up returns false. Orleans then rereads the table, gets the fallback with version 0,
+            // and retries. The retry returns true without writing, so that the shutdown can continue.
             ? TryAsync(() => Inner.UpdateRowAsync(entry, etag, tableVersion),
                 tableVersion.VersionEtag == UnavailableEtag)
             : Inner.UpdateRowAsync(entry, etag, tableVersion);

@@ -35,9 +35,10 @@ internal static class SeedClustering
     }
 
     /// <summary>
-    /// A silo is declared dead after three failed probes. If its process has ended, its connections are closed, and
-    /// that takes about a second. While a connection is open, Orleans also waits until nothing has arrived on it for
-    /// three times the longest probe. So a silo that merely pauses, as for a garbage collection, has nine seconds.
+    /// Speeds up failure detection. A silo is declared dead after three failed probes. If its process has exited, its
+    /// connections are closed and the probes take about a second. If a connection is still open, Orleans also waits
+    /// until it has been idle for three times the longest probe timeout. A silo can therefore pause for up to nine
+    /// seconds, for example for a garbage collection, without being declared dead.
     /// </summary>
     private static void TuneFailover(ClusterMembershipOptions membership)
     {

@@ -13,14 +13,17 @@ namespace Orleans.Raft.Server;
 internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdentity silo, OneNameMembershipTable table,
     IOptions<EndpointOptions> endpoints, ILogger<SeedEntrance> logger)
 {
-    /// <summary>How long a silo must be unreachable and write no heartbeat before one other silo alone may declare it
-    /// dead. That other silo reaches most seeds, so it is not the one that is cut off.</summary>
+    /// <summary>
+    /// How long a silo must be unreachable and write no heartbeat before a single vote is enough to declare it dead.
+    /// The voting silo can reach a majority of the seeds, so it cannot itself be cut off.
+    /// </summary>
     public static readonly TimeSpan SilenceLimit = 10 * SiloEntrance.AlivePeriod;
 
     private bool _hasEntered;
 
-    /// <summary>Starts the seeds, and does what must happen before the silo listens. A second call does
-    /// nothing.</summary>
+    /// <summary>
+    /// Starts the seed group and runs the steps that must come before the silo listens. A second call does nothing.
+    /// </summary>
     public async Task EnterAsync(CancellationToken cancellationToken)
     {
         if (_hasEntered) return;
@@ -55,7 +58,8 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
             SilenceAllowed = SilenceLimit,
         };
         silo.Offer(await entrance.EnterAsync(cancellationToken));
-        // The table has a later run only if Orleans needed the address before the table could be read.
+        // The table can already contain this generation or a later one, but only if Orleans asked for the silo's
+        // address before the table could be read.
         SiloAddress? later = (await table.ReadAll()).Members.Select(row => row.Item1.SiloAddress)
             .Where(run => run.Equals(silo.SiloAddress) || run.IsSuccessorOf(silo.SiloAddress)).Max();
         await folder.RememberAsync(silo.Name, memory =>

@@ -25,8 +25,10 @@ internal sealed class SeedEpoch
 
     public string Directory { get; }
 
-    /// <summary>The first version of this epoch's membership table. Entries of the grain directory still hold versions
-    /// of the lost table. Orleans treats an unknown silo in such an entry as dead only if the current table's version
-    /// is higher.</summary>
+    /// <summary>
+    /// The initial version of this epoch's membership table, which must exceed the versions of the lost table. Grain
+    /// directory entries still carry those old versions, and Orleans treats an unknown silo in an entry as dead only if
+    /// the current table's version is higher than the entry's.
+    /// </summary>
     public int FirstTableVersion => Number * TableVersionsPerEpoch;
 }

@@ -34,7 +34,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
             if (IPAddress.IsLoopback(endpoints.AdvertisedIPAddress)
                 && !_entries.All(e => e.Addresses.All(_machine.Has)))
                 throw OrleansRaftSiloOptions.Refuse("Address", address,
-                    $"an address that the other seeds can reach, but here it means {endpoints.AdvertisedIPAddress}");
+                    $"an address that the other seeds can reach, but it resolves to {endpoints.AdvertisedIPAddress}");
         }
         else if (endpoints.AdvertisedIPAddress is null && ChooseAddress() is { } chosen)
         {
@@ -58,7 +58,8 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         if (port == endpoints.SiloPort || port == endpoints.GatewayPort)
             throw OrleansRaftSiloOptions.Refuse("SeedPort", port, "another port than SiloPort and GatewayPort; the "
                 + $"ports in Seeds are the seeds' own, {HostAddress.SeedPort} by default");
-        // This seed's name on the list may not resolve yet, or resolve here to another address of this machine.
+        // Connect to this seed by its local address. Its listed name may not resolve yet, or may resolve to a different
+        // address of this machine.
         IPAddress loopback = listens.Equals(IPAddress.Any) ? IPAddress.Loopback : IPAddress.IPv6Loopback;
         var self = new HostAddress((listensOnAll ? loopback : listens).ToString(), port);
         return (seeds.Length == 0 ? [self] : [.. seeds.Select(s => here.Contains(s) ? self with { Port = s.Port } : s)],

@@ -5,8 +5,8 @@ using Orleans.Services;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Opens a starting silo's connections to the others before they begin to probe it. Orleans forgives late answers to
-/// probes only while a connection is open, and a process that has just started is slowest at its first connection.
+/// Opens a starting silo's connections to the other silos before they begin to probe it. Orleans tolerates late probe
+/// replies only while a connection is open, and a new process is especially slow to set up its first connection.
 /// </summary>
 internal sealed class SiloGreeter(IServiceProvider services) : GrainServiceClient<ISiloGreeting>(services)
 {

@@ -23,12 +23,16 @@ public sealed class OrleansRaftHealth
     /// <summary>Why the silo cannot work again until it is restarted.</summary>
     public string? WhyNotLive => _seeds?.Failure ?? _store?.Nodes.WhyNotLive;
 
-    /// <summary>Why clients should go elsewhere: the silo starts or stops, or a replica has no leader.</summary>
+    /// <summary>
+    /// Why clients should use another silo: this silo is starting or stopping, or a replica has no leader.
+    /// </summary>
     public string? WhyNotReady =>
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
-    /// <summary>Why the silo is not ready, or still lacks writes that it missed meanwhile. A rolling restart must wait
-    /// until this is null. That other silos are down does not count as a reason.</summary>
+    /// <summary>
+    /// Why the silo is not ready, or has not yet caught up on the writes that it missed. A rolling restart must wait
+    /// until this is null. Other silos being down is not in itself a reason.
+    /// </summary>
     public async Task<string?> WhyNotCaughtUpAsync()
     {
         if ((WhyNotLive ?? WhyNotReady) is { } why)
@@ -44,8 +48,10 @@ public sealed class OrleansRaftHealth
         return null;
     }
 
-    /// <summary>Why a platform that starts silos one at a time must not go on to the next. It may go on when this silo
-    /// has caught up, or cannot get further without silos that are not running.</summary>
+    /// <summary>
+    /// Why an orchestrator that starts silos one at a time must not start the next silo yet. Null once this silo has
+    /// caught up, or if it cannot make progress until more silos are started.
+    /// </summary>
     public async Task<string?> WhyNotNextAsync() => WhyNotLive
         ?? (_seeds is { NeedsAbsentSeeds: true } || _store is { NeedsAbsentSilos: true }
             ? null

@@ -5,7 +5,9 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Reports how far this silo's part of the store has started, and what it waits for.</summary>
+/// <summary>
+/// Reports the startup progress of this silo's part of the store, and what the startup is waiting for.
+/// </summary>
 internal sealed class StoreProgress(SiloNodes nodes, SiloAddresses silos, SiloNetwork network)
 {
     /// <summary>Under load a follower is always a little behind. It counts as caught up if it needs at most this long
@@ -14,8 +16,10 @@ internal sealed class StoreProgress(SiloNodes nodes, SiloAddresses silos, SiloNe
 
     public SiloNodes Nodes => nodes;
 
-    /// <summary>Whether the store cannot serve here until more silos are started. Slots need no particular
-    /// silo.</summary>
+    /// <summary>
+    /// Whether the store cannot serve on this silo until more silos are started. Always false with slots, because any
+    /// silo can host them.
+    /// </summary>
     public bool NeedsAbsentSilos
     {
         get

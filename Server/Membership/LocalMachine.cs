@@ -12,7 +12,7 @@ internal sealed class LocalMachine
 
     public bool Has(IPAddress address) => IPAddress.IsLoopback(address) || _addresses.Value.Contains(address);
 
-    /// <summary>Chooses among a host name's addresses the one at which other machines best reach this one.</summary>
+    /// <summary>Chooses which of a host name's addresses other machines should use to reach this machine.</summary>
     public IPAddress? ChooseAddress(IEnumerable<IPAddress> addresses) => addresses.OrderByDescending(Has)
         .ThenBy(IPAddress.IsLoopback).ThenByDescending(address => address.AddressFamily == AddressFamily.InterNetwork)
         .FirstOrDefault();

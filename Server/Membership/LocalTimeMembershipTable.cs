@@ -3,10 +3,11 @@ using Orleans.Raft.Seeds;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Makes sure that the clocks of other machines do not decide which silos are alive. Orleans compares the times in the
-/// table's rows with this machine's clock. So a silo whose clock is behind would look silent, and two votes against a
-/// dead silo might never count together. In the rows that this table returns, the age of a heartbeat or vote is the
-/// time since this silo first read it. A row that is written back gets its own times again.
+/// Keeps clock differences between machines from affecting failure detection. Orleans compares the timestamps in the
+/// table with the local clock. A silo whose clock is behind would seem to have stopped sending heartbeats, and two
+/// votes against a dead silo might never be valid at the same time. This wrapper therefore replaces the timestamp of
+/// each heartbeat or vote with the local time at which this silo first read it. The original timestamps are restored
+/// when a row is written back.
 /// </summary>
 internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvider time) : ForwardingMembershipTable(inner)
 {
@@ -30,7 +31,8 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
             HashSet<SiloAddress> present = [.. table.Members.Select(member => member.Item1.SiloAddress)];
             foreach (SiloAddress silo in _sightings.Keys.Where(silo => !present.Contains(silo)).ToArray())
                 _sightings.Remove(silo);
-            // Other silos could not write their heartbeats either, and Orleans waits longer after each failure.
+            // After a table outage, treat all heartbeats as fresh. The other silos could not write theirs either, and
+            // Orleans backs off further after each failure.
             if (_wasAway) foreach (SiloSighting sighting in _sightings.Values) sighting.ForgetSilence();
             _wasAway = false;
             return Translate(table);
@@ -73,7 +75,10 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
     private MembershipTableData Translate(MembershipTableData table) =>
         new([.. table.Members.Select(member => Tuple.Create(Translate(member.Item1), member.Item2))], table.Version);
 
-    /// <summary>A dead silo stays dead, whatever the times in its row are.</summary>
+    /// <summary>
+    /// Converts a row's timestamps to local times. A dead silo's row is returned unchanged, because the silo stays dead
+    /// regardless of its timestamps.
+    /// </summary>
     private MembershipEntry Translate(MembershipEntry entry)
     {
         if (entry.Status == SiloStatus.Dead)

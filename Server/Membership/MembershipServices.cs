@@ -7,8 +7,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Wraps a membership table in the rules that apply wherever the table is kept.</summary>
 internal static class MembershipServices
 {
-    /// <param name="silenceLimit">After this time, the vote of a silent silo is no longer needed to declare another
-    /// silo dead.</param>
+    /// <param name="silenceLimit">After a silo has written no heartbeat for this long, its vote is no longer needed to
+    /// declare another silo dead.</param>
     public static void AddMembership(this IServiceCollection services, Func<IServiceProvider, IMembershipTable> table,
         TimeSpan silenceLimit)
     {
@@ -21,15 +21,17 @@ internal static class MembershipServices
         services.ConfigureFirst<ClusterMembershipOptions>(membership =>
         {
             membership.IAmAliveTablePublishTimeout = SiloEntrance.AlivePeriod;
-            // Orleans notices the silence of a silo only when it reads the table.
+            // Orleans notices missing heartbeats only when it reads the table.
             membership.TableRefreshTimeout = TimeSpan.FromSeconds(5);
             membership.NumMissedTableIAmAliveLimit = (int)(silenceLimit / SiloEntrance.AlivePeriod);
-            // Both rules compare a time of another machine with this machine's clock, and neither is needed: a silo
-            // that hangs while it starts gives up by itself, and one that dies then does not answer probes.
+            // Both of these Orleans rules compare another machine's timestamp with the local clock, and neither is
+            // needed. A silo that hangs during startup gives up by itself, and a silo that dies during startup fails
+            // its probes.
             membership.EvictWhenMaxJoinAttemptTimeExceeded = false;
             membership.SiloGenerationRetirementAge = null;
         });
-        // A frame to a silo that is gone fails fast and is dropped. A silo that comes back should be found soon.
+        // Reconnect quickly, so that a restarted silo is found soon. Until then, frames to it fail fast and are
+        // dropped.
         services.ConfigureFirst<ConnectionOptions>(connections =>
             connections.ConnectionRetryDelay = TimeSpan.FromMilliseconds(200));
     }

@@ -14,7 +14,7 @@ internal sealed class OneNameMembershipTable(IMembershipTable inner) : Forwardin
     public override async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
     {
         MembershipTableData table = await Inner.ReadAllAsync();
-        // If the table has changed since the silo read it, the row is not inserted either.
+        // If the table has changed since the caller read it, the insert would fail anyway.
         if (table.Version.VersionEtag != tableVersion.VersionEtag) return false;
         MembershipEntry? holder = table.Members.Select(m => m.Item1).FirstOrDefault(other =>
             other.Status != SiloStatus.Dead && other.SiloName == entry.SiloName

@@ -4,12 +4,13 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Prepares a silo's entry into its cluster. It checks that no running silo has the name, and chooses an address that
-/// no earlier run had. It also declares crashed silos dead, because Orleans would wait for their answers. These are an
-/// earlier run with this name, and silos that died when no other was left to notice. It compares no clocks: a silo is
-/// alive if it answers, or if its heartbeat in the table changes.
+/// Runs the steps that come before a silo joins its cluster. It checks that no running silo has the same name, and
+/// chooses a silo address that no earlier run has used. It also marks crashed silos as dead, because Orleans would
+/// otherwise wait for them to answer. A crashed silo may be an earlier run of this silo, or a silo that died when no
+/// other silo was running to notice. Clocks are never compared: a silo counts as alive if it accepts a connection or if
+/// its heartbeat in the membership table changes. A silo that does neither is called silent.
 /// </summary>
-/// <param name="own">Where this silo will listen. No other program listens there.</param>
+/// <param name="own">The endpoint on which this silo will listen. No other process may be listening on it.</param>
 /// <param name="warn">Called with a message if the silo has to wait.</param>
 /// <param name="probe">Replaces the attempt to connect to a silo, for tests.</param>
 internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndPoint own, TimeProvider time,
@@ -19,9 +20,9 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     public static readonly TimeSpan AlivePeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a silo must be silent before one other silo alone may declare it dead. The limit is long because that
-    /// other silo may be the one that is cut off. It is also longer than the pause that a silo of version 0.1.0 makes
-    /// after an outage of the database: up to 64 s, and 30 s more if a heartbeat hangs.
+    /// How long a silo must be silent before a single vote is enough to declare it dead. The limit is long because the
+    /// voting silo may itself be cut off from the cluster. It also exceeds the time that a 0.1.0 silo takes to resume
+    /// its heartbeats after a database outage: up to 64 s, plus 30 s if a heartbeat hangs.
     /// </summary>
     public static readonly TimeSpan SilenceLimit = 50 * AlivePeriod;
 
@@ -37,17 +38,24 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     private readonly Func<IPEndPoint, CancellationToken, Task<ProbeResult>> _probe =
         probe ?? new SiloProbe(time).ConnectAsync;
 
-    /// <summary>The heartbeat that each silo had when this one first read it, and when that was.</summary>
+    /// <summary>
+    /// For each other silo, the first heartbeat value that this silo read, and the time of that read.
+    /// </summary>
     private readonly Dictionary<SiloAddress, (DateTime Heartbeat, long ReadAt)> _first = [];
 
     private readonly HashSet<SiloAddress> _living = [];
     private bool _isClusterUp;
     private bool _hasWarned;
 
-    /// <summary>The run that last used this silo's data directory. It counts as ended unless it answers.</summary>
+    /// <summary>
+    /// The address of the previous run that used this silo's data directory. That run is considered dead unless it
+    /// answers.
+    /// </summary>
     public SiloAddress? EarlierRun { get; init; }
 
-    /// <summary>How long to wait for a silent silo when no other is up. Default <see cref="SilenceLimit"/>.</summary>
+    /// <summary>
+    /// How long to wait for a silent silo when no active silo is known to be alive. Default <see cref="SilenceLimit"/>.
+    /// </summary>
     public TimeSpan SilenceAllowed { get; init; } = SilenceLimit;
 
     /// <returns>The address of this run of the silo.</returns>
@@ -66,8 +74,9 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     }
 
     /// <summary>
-    /// Chooses a generation above all others. Orleans numbers a silo's runs by their start times, and treats all but
-    /// the highest as dead. If the clock was set back, it would treat the new run as dead.
+    /// Chooses a generation number higher than any used before. Orleans derives the generation from the start time, and
+    /// treats all runs of a silo as dead except the one with the highest generation. With Orleans' own number, a new
+    /// run would be treated as dead after the clock was set back.
     /// </summary>
     private async Task<int> ChooseGenerationAsync(CancellationToken cancellationToken)
     {
@@ -89,8 +98,8 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
         await NoteLivingAsync(living, cancellationToken);
         List<MembershipEntry> silent = [.. others.Where((entry, i) =>
             results[i] == ProbeResult.Silent && !_living.Contains(entry.SiloAddress))];
-        // The silos that are up decide whether the others are dead, and this silo takes part in that once it has
-        // entered. Until then only a silent silo that has its name matters.
+        // If the cluster is up, leave silent silos to its normal failure detection, in which this silo takes part after
+        // joining. Wait only for a silent silo that has the same name as this silo.
         if (_isClusterUp) silent.RemoveAll(entry => entry.SiloName != name.Value);
         IEnumerable<MembershipEntry> gone = others.Where((_, i) => results[i] == ProbeResult.Ended)
             .Concat(silent.Where(entry => SilenceOf(entry) > LimitOf(entry)));
@@ -110,7 +119,8 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     {
         long start = time.GetTimestamp();
         MembershipTableData data = await table.ReadAllAsync(cancellationToken);
-        // While the table did not answer, the other silos could not write their heartbeats either.
+        // A slow read suggests a table outage, during which other silos could not write their heartbeats either.
+        // Restart the measurement of their silence.
         if (time.GetElapsedTime(start) > HeartbeatMembershipTable.WriteLimit) _first.Clear();
         return data;
     }
@@ -118,7 +128,8 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     private async Task NoteLivingAsync(MembershipEntry[] living, CancellationToken cancellationToken)
     {
         if (living.Length == 0) return;
-        // A new silo may answer at a dead silo's address. By then it has marked the old silo as dead in the table.
+        // The probe may have been answered by a new silo at a dead silo's endpoint. The new silo would already have
+        // marked the old silo as dead, so read the table again.
         MembershipTableData data = await table.ReadAllAsync(cancellationToken);
         foreach (MembershipEntry entry in living.Where(entry =>
             data.TryGet(entry.SiloAddress) is { Item1.Status: not SiloStatus.Dead }))
@@ -138,7 +149,10 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
     private TimeSpan SilenceOf(MembershipEntry entry) => time.GetElapsedTime(_first[entry.SiloAddress].ReadAt);
 
-    /// <summary>The short limit applies only to an active silo, because only active silos write heartbeats.</summary>
+    /// <summary>
+    /// How long a silo may stay silent. The short takeover limit applies only if it has this silo's name and is active,
+    /// because only active silos write heartbeats.
+    /// </summary>
     private TimeSpan LimitOf(MembershipEntry entry) =>
         entry.SiloName == name.Value && entry.Status == SiloStatus.Active ? TakeoverLimit : SilenceAllowed;
 
@@ -151,7 +165,8 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
             if (data.Members.FirstOrDefault(m => m.Item1.Status != SiloStatus.Dead && gone.Contains(m.Item1.SiloAddress)
                 && !HasWritten(m.Item1)) is not (MembershipEntry entry, string etag)) return;
             entry.Status = SiloStatus.Dead;
-            // The vote records which silo declared it dead, and keeps the row from being removed at once for its age.
+            // The vote records which silo made the decision. Its timestamp also keeps the cleanup of old rows from
+            // removing this row immediately.
             entry.AddSuspector(address, time.GetUtcNow().UtcDateTime);
             // This fails if another silo was faster. Then the loop reads what that silo has written.
             await table.UpdateRowAsync(entry, etag, data.Version.Next(), cancellationToken);
@@ -160,11 +175,11 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
     private string Describe(List<MembershipEntry> silent) =>
         $"{name} waits for {string.Join(", ", silent.Select(entry => $"{entry.SiloName} at {entry.SiloAddress.Endpoint}"))}"
-        + ", which cannot be reached from here and may still run. A silo that stays silent counts as dead after at most "
+        + ", which cannot be reached from here but may still be running. A silent silo counts as dead after at most "
         + $"{silent.Max(LimitOf).TotalSeconds} s.";
 }
 
-/// <summary>A running silo has the name already.</summary>
+/// <summary>Thrown when a running silo already has the name of the starting silo.</summary>
 internal sealed class SiloNameTakenException(MembershipEntry holder) : OrleansException(
     $"a silo named {holder.SiloName} runs already, at {holder.SiloAddress.Endpoint} on host {holder.HostName}. Two silos "
-    + "cannot have one name: stop that one, or give this one another name.");
+    + "cannot share a name: stop the other silo, or rename this one.");

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Server;
 
-/// <summary>Remembers another silo's row, and when this silo read it by this machine's clock.</summary>
+/// <summary>Remembers another silo's membership row, and the local time at which this silo read it.</summary>
 internal sealed class SiloSighting
 {
     private readonly TimeProvider _time;
@@ -10,8 +10,10 @@ internal sealed class SiloSighting
     private Moment _heartbeatRead;
     private List<Tuple<SiloAddress, DateTime>> _votes;
 
-    /// <summary>The latest vote against the silo. Earlier votes do not count: if they had counted when this one was
-    /// cast, the silo would have been declared dead then.</summary>
+    /// <summary>
+    /// The latest vote to declare the silo dead. Earlier votes are ignored: had they still been valid when the latest
+    /// vote was cast, the silo would already have been declared dead.
+    /// </summary>
     private (Tuple<SiloAddress, DateTime> Vote, Moment Read)? _latestVote;
 
     /// <summary>Votes that are already in the row do not count, because their age is unknown.</summary>
@@ -76,7 +78,7 @@ internal sealed class SiloSighting
         IAmAliveTime = heartbeat,
     };
 
-    /// <summary>A point in time whose age stays correct even if this machine's clock is set.</summary>
+    /// <summary>A point in time whose age stays correct even if the system clock is adjusted.</summary>
     private sealed class Moment(TimeProvider time)
     {
         private static readonly TimeSpan Drift = TimeSpan.FromSeconds(1);
@@ -84,8 +86,10 @@ internal sealed class SiloSighting
         private readonly long _at = time.GetTimestamp();
         private DateTime _utc = time.GetUtcNow().UtcDateTime;
 
-        /// <summary>Stays exactly the same until the clock is set, so that <see cref="Restore"/> recognises
-        /// it.</summary>
+        /// <summary>
+        /// This moment in UTC. The value changes only if the system clock is adjusted, so that <see cref="Restore"/>
+        /// can recognise it by equality.
+        /// </summary>
         public DateTime Utc
         {
             get

@@ -25,7 +25,7 @@ internal static class OptionServices
         builder.Services.ConfigureFirst<OrleansRaftSiloOptions>(reader.Configure);
     }
 
-    /// <summary>Gives the silo the name that its data directory keeps.</summary>
+    /// <summary>Gives the silo the name that is stored in its data directory.</summary>
     public static void KeepSiloName(this IServiceCollection services, Func<IServiceProvider, bool> applies)
     {
         services.TryAddSingleton(provider =>

@@ -45,16 +45,19 @@ public sealed class OrleansRaftSiloOptions
     /// address. Default: the port that the list of seeds gives for this machine.</summary>
     public int? SeedPort { get; set; }
 
-    /// <summary>After most seeds are lost for good, a higher number than before makes the remaining seeds begin a new
-    /// membership table; 0 to 100. Default: the highest that this seed has had, at first 0.</summary>
+    /// <summary>
+    /// If most seeds are permanently lost, raise this number to make the remaining seeds start a new membership table;
+    /// 0 to 100. Default: the highest value that this seed has used, initially 0.
+    /// </summary>
     public int? SeedEpoch { get; set; }
 
     /// <summary>Whether a silo that has a store starts without waiting for it to serve. An operator can then reach its
     /// gateway to recover groups that have lost their majority. Default: false.</summary>
     public bool Recovering { get; set; }
 
-    /// <summary>Where the silo stands, such as its rack. The replicas of a key are spread over zones. Default:
-    /// none.</summary>
+    /// <summary>
+    /// The silo's location, such as its rack. The replicas of a key are spread over zones. Default: none.
+    /// </summary>
     public string? Zone { get; set; }
 
     /// <summary>How many silos hold each key, 1 to 9, the same on every silo. Default: 3.</summary>

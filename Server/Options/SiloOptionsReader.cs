@@ -26,7 +26,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
         keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
-        // With a misspelt Seeds, the silo would form a cluster of its own.
+        // Refuse unknown keys. If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.
         options.ReadProblems.AddRange(section.GetChildren()
             .Where(setting => !keys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))
             .Select(setting => $"{setting.Path} is not a setting; the settings are {string.Join(", ", keys)}."));

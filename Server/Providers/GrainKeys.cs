@@ -5,8 +5,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// The keys of one provider's rows. They are ordered by the grain's place on Orleans' ring. So a range of the ring is a
-/// range of keys, and grains with consecutive ids spread evenly when their group splits.
+/// Builds the keys of one provider's rows. Keys are ordered by the grain's position on Orleans' hash ring. A range of
+/// the ring is therefore a range of keys, and grains with consecutive ids spread evenly when their group splits.
 /// </summary>
 /// <param name="scope">The kind of provider, and the names that keep its rows apart from others of its kind.</param>
 internal sealed class GrainKeys(params string[] scope)

@@ -17,15 +17,18 @@ public static class OrleansRaftProviderExtensions
 {
     private const string DefaultStorage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
-    /// <summary>Makes the store the storage of every <c>[PersistentState]</c> that names no other. A write returns when
-    /// a majority of replicas has it on disk.</summary>
+    /// <summary>
+    /// Uses the store for every <c>[PersistentState]</c> that does not name a storage provider. A write returns when a
+    /// majority of replicas has it on disk.
+    /// </summary>
     public static ISiloBuilder AddOrleansRaftGrainStorageAsDefault(
         this ISiloBuilder builder, Action<OrleansRaftGrainStorageOptions>? configure = null) =>
         builder.AddOrleansRaftGrainStorage(DefaultStorage, configure);
 
     /// <summary>Adds grain storage for <c>[PersistentState("state", name)]</c>. A write returns when a majority of
     /// replicas has it on disk.</summary>
-    /// <param name="name">Part of every key, as the service id is. Under another name the storage is empty.</param>
+    /// <param name="name">The provider's name. Like the service id, it is part of every key, so a renamed provider does
+    /// not see the existing data.</param>
     public static ISiloBuilder AddOrleansRaftGrainStorage(
         this ISiloBuilder builder, string name, Action<OrleansRaftGrainStorageOptions>? configure = null)
     {
@@ -44,13 +47,17 @@ public static class OrleansRaftProviderExtensions
         return builder.AddReminders();
     }
 
-    /// <summary>Makes the store the directory of all grains that name no other. At most one activation of a grain is
-    /// registered at any moment, also while silos join or die.</summary>
+    /// <summary>
+    /// Uses the store as the directory for all grains that do not name a directory. At most one activation of a grain
+    /// is registered at any moment, even while silos join or die.
+    /// </summary>
     public static ISiloBuilder AddOrleansRaftGrainDirectoryAsDefault(this ISiloBuilder builder) =>
         builder.AddOrleansRaftGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
 
-    /// <summary>Adds a directory for grains with <c>[GrainDirectory(name)]</c>. At most one activation of a grain is
-    /// registered at any moment, also while silos join or die.</summary>
+    /// <summary>
+    /// Adds a directory for grains with <c>[GrainDirectory(name)]</c>. At most one activation of a grain is registered
+    /// at any moment, even while silos join or die.
+    /// </summary>
     public static ISiloBuilder AddOrleansRaftGrainDirectory(this ISiloBuilder builder, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
@@ -64,15 +71,18 @@ public static class OrleansRaftProviderExtensions
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
     }
 
-    /// <summary>Makes the store the storage of every <c>[TransactionalState]</c> that names no other. The silo also
-    /// needs <c>UseTransactions()</c>.</summary>
+    /// <summary>
+    /// Uses the store for every <c>[TransactionalState]</c> that does not name a storage provider. The silo also needs
+    /// <c>UseTransactions()</c>.
+    /// </summary>
     public static ISiloBuilder AddOrleansRaftTransactionalStateStorageAsDefault(
         this ISiloBuilder builder, Action<OrleansRaftTransactionalStateOptions>? configure = null) =>
         builder.AddOrleansRaftTransactionalStateStorage(DefaultStorage, configure);
 
     /// <summary>Adds storage for <c>[TransactionalState("state", name)]</c>. The silo also needs
     /// <c>UseTransactions()</c>.</summary>
-    /// <param name="name">Part of every key, as the service id is. Under another name the storage is empty.</param>
+    /// <param name="name">The provider's name. Like the service id, it is part of every key, so a renamed provider does
+    /// not see the existing data.</param>
     public static ISiloBuilder AddOrleansRaftTransactionalStateStorage(
         this ISiloBuilder builder, string name, Action<OrleansRaftTransactionalStateOptions>? configure = null)
     {

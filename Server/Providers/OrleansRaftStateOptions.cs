@@ -13,7 +13,7 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     /// fit as JSON.</summary>
     public int MaxStateBytes { get; set; } = 32 << 20;
 
-    /// <summary>Returns every problem of these options; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate() => MaxStateBytes is >= 1 and <= 256 << 20
         ? []
         : [$"MaxStateBytes is {MaxStateBytes}; it must be 1 byte to 256 MiB."];

@@ -10,10 +10,12 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Registers and resolves what several providers need.</summary>
+/// <summary>Registers and resolves the services that several providers share.</summary>
 internal static class ProviderServices
 {
-    /// <summary>Adds what every provider needs, and the store unless the application brings its own.</summary>
+    /// <summary>
+    /// Adds the services that every provider needs. Also adds the store, unless the application sets up its own.
+    /// </summary>
     public static IServiceCollection RequireStore(ISiloBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -70,7 +70,7 @@ internal sealed partial class RaftGrainDirectory(
         }
         catch (KeyValueException failure)
         {
-            // After an exception Orleans would never report a dead silo again.
+            // Do not rethrow: after an exception, Orleans would never report a dead silo to this directory again.
             LogNotRemoved(logger, failure.Message);
         }
     }

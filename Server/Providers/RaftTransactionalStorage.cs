@@ -45,7 +45,7 @@ internal sealed class RaftTransactionalStorage<TState>(
         List<PendingTransactionState<TState>>? statesToPrepare, long? commitUpTo, long? abortAfter)
     {
         if (RecordVersion.Parse(expectedETag) != _version) throw state.Conflict(_version.ETag, expectedETag);
-        // States before the one that this call commits are never read.
+        // Skip prepared states that are older than the state being committed; they would never be read.
         IEnumerable<PreparedState> prepared =
             (statesToPrepare ?? []).Where(pending => pending.SequenceId >= (commitUpTo ?? 0)).Select(Pack);
         TransactionalRecord next = _record.Apply(metadata, prepared, commitUpTo, abortAfter);
@@ -59,8 +59,9 @@ internal sealed class RaftTransactionalStorage<TState>(
     }
 
     /// <summary>
-    /// Gives the record a new version, so that an unanswered write can no longer be applied. Orleans treats a
-    /// transaction as aborted if it loads no commit record, so that record must not arrive afterwards.
+    /// Gives the record a new version, so that an earlier write with an unknown outcome can no longer be applied.
+    /// Orleans treats a transaction as aborted if the loaded state has no commit record for it, so a delayed write must
+    /// not add the commit record afterwards.
     /// </summary>
     private async Task FenceAsync()
     {

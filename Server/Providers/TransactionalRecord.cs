@@ -4,8 +4,9 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// The stored form of a transactional state. The application's serializer writes the states in it. Orleans' own
-/// serializer writes the rest, which has grain references that other serializers may not understand.
+/// The stored form of a transactional state. The state values are written with the application's serializer. Everything
+/// else is written with Orleans' own serializer, because it contains grain references that other serializers may not
+/// understand.
 /// </summary>
 /// <param name="Committed">Null before the first commit.</param>
 /// <param name="Pending">In the order of their sequence ids, which are all above the committed one.</param>

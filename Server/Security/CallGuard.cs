@@ -12,8 +12,8 @@ using Orleans.Serialization.Invocation;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Checks the messages of one client before Orleans reads them. A refused request is replaced by its failure, which the
-/// gateway routes back to the client.
+/// Checks one client's messages before Orleans reads them. A refused request is replaced with an error response, which
+/// the gateway routes back to the client.
 /// </summary>
 /// <remarks>
 /// A grain call filter cannot do this. It does not know a call's connection, and Orleans does not verify the sender
@@ -89,7 +89,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         while (OrleansMessage.Find(bytes, limits) is { } message)
         {
             if (!message.IsFrom(_client, serializer)) throw new InvalidDataException("it names another sender");
-            // Responses come from the client's observers, and call nothing.
+            // Responses need no check: they come from the client's observers and do not invoke any method.
             if (access == Access.Administration || message.IsResponse || Check(message) is not { } refusal)
                 Copy(message.Bytes, output);
             else if (message.AwaitsResponse) output.Write(message.Fail(refusal, serializer));

@@ -7,8 +7,10 @@ using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Lists what a client with access to data may call. Every other call of the store or of Orleans needs an
-/// administrator, so a new kind of call does too until it is listed here.</summary>
+/// <summary>
+/// Lists the calls that a client with data access may make. All other calls to the store or to Orleans require
+/// administrator access, including any new kind of call until it is listed here.
+/// </summary>
 internal static class CallRules
 {
     public static bool IsData(Type contract, string method)
@@ -47,13 +49,13 @@ internal static class CallRules
         _ => null,
     };
 
-    /// <summary>Names what needs an administrator in a batch; null if nothing does.</summary>
+    /// <summary>Describes the part of a batch that requires administrator access; null if no part does.</summary>
     public static string? NamePrivileged(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
     {
         if (kind == RequestKind.Administer)
         {
             if (!AdministrationCodec.TryDecodeRequest(batch, out AdministrationRequest request))
-                return "a request of administration";
+                return "an administration request";
             return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest
                 ? null
                 : request.GetType().Name;

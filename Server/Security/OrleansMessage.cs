@@ -9,8 +9,8 @@ using Orleans.Serialization.Session;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// One message of Orleans' protocol. On the wire it is the lengths of its header and its body, in four little-endian
-/// bytes each, and then both. The header begins with flags, the call's number, the sender and the target.
+/// One message of Orleans' protocol. On the wire it consists of the header length and the body length (4 bytes each,
+/// little-endian), the header, and the body. The header begins with flags, the call number, the sender and the target.
 /// </summary>
 internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, ReadOnlySequence<byte> Body, int Flags)
 {

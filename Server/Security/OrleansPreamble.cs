@@ -12,7 +12,10 @@ internal readonly record struct OrleansPreamble(ReadOnlySequence<byte> Bytes, Gr
 {
     private const int MaxBytes = 1024;
 
-    /// <summary>Orleans keeps this type internal. Only its own codec is sure to read the same id as Orleans.</summary>
+    /// <summary>
+    /// Orleans' internal preamble type. The preamble is decoded with Orleans' own codec, which guarantees that this
+    /// code reads the same client id as Orleans.
+    /// </summary>
     public static Type Type { get; } =
         Type.GetType("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", throwOnError: true)!;
 

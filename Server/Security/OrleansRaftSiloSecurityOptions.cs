@@ -26,8 +26,10 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     /// any text.</summary>
     public string? AdminNames { get; set; }
 
-    /// <summary>The tokens of clients that may use data and call the application's grains. Without these and
-    /// <see cref="DataNames"/>, every client may.</summary>
+    /// <summary>
+    /// The tokens of clients that may access data and call the application's grains. If neither these tokens nor
+    /// <see cref="DataNames"/> are set, every client has that access.
+    /// </summary>
     public string? DataToken { get; set; }
 
     /// <summary>A file that holds <see cref="DataToken"/>.</summary>

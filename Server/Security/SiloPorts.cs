@@ -7,8 +7,10 @@ using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Puts TLS and the access rules on Orleans' connections. They come after the application's own steps, so that
-/// the guard reads the same bytes as Orleans.</summary>
+/// <summary>
+/// Adds TLS and the access rules to Orleans' connections. They run after the application's own connection middleware,
+/// so that the access check sees the same bytes as Orleans.
+/// </summary>
 internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services)
     : IPostConfigureOptions<SiloConnectionOptions>
 {
@@ -33,7 +35,10 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
             builder.Use(next => connection => AdmitAsync(connection, next)));
     }
 
-    /// <summary>A probe connects and sends nothing. It fails at the first read, and is not logged as refused.</summary>
+    /// <summary>
+    /// Refuses connections that do not use TLS. A TCP health probe, which connects and sends nothing, fails at the
+    /// first read and is not logged as refused.
+    /// </summary>
     private void RequireTls(IConnectionBuilder builder, ClusterTls tls, TlsPeer expected, string port) =>
         builder.Use(next => async connection =>
         {

@@ -50,7 +50,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
             await UntilAsync(() => self.Equals(silos.Find(nodes.SiloName)), joining.Token);
         }
         await nodes.StartWatchesAsync(cancellationToken);
-        // The start of a silo with AddOrleansRaft does not wait for other silos.
+        // A silo that is set up with AddOrleansRaft does not wait for other silos during startup.
         if (Formation is not { IsRecovering: false } formation) return;
         await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
         await formation.RememberFormedAsync();
@@ -58,7 +58,10 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         await nodes.Serving;
     }
 
-    /// <summary>Transactions, which all providers use, wait until the cluster's level is known.</summary>
+    /// <summary>
+    /// Whether the cluster's feature level is known. All providers use transactions, and transactions block until it is
+    /// known.
+    /// </summary>
     private static bool KnowsLevel(StoreNode store)
     {
         if (store.Ranges.Level >= 0) return true;
