@@ -3,7 +3,7 @@ using Orleans.Configuration;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>The parts of their configuration that silos and clients must read alike.</summary>
+/// <summary>Settings that silos and clients must interpret in the same way.</summary>
 internal static class SeedConfiguration
 {
     /// <summary>Names a cluster that the application has not named. The Silo program and the kv tool use the same name,

@@ -5,8 +5,8 @@ namespace Orleans.Raft.Seeds;
 
 /// <summary>Connects a silo to the seeds' group. If the silo is a seed, this also runs its node.</summary>
 /// <remarks>
-/// Invariant: a new group forms only if every seed on the list answers and none is a member of a group. So seeds with
-/// empty directories never form a second cluster beside one whose seeds are merely down.
+/// Invariant: a new group forms only if every listed seed answers and none is already a member of a group. This keeps
+/// seeds with empty directories from forming a second cluster while the existing cluster's seeds are down.
 /// </remarks>
 internal sealed class SeedGroup : IAsyncDisposable
 {
@@ -46,14 +46,18 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
 
-    /// <summary>Whether this silo cannot go on until more seeds are started. A seed that is merely silent does not
-    /// count as absent: it may be running while the fault is on this side.</summary>
+    /// <summary>
+    /// Whether this silo cannot proceed until more seeds are started. A seed that merely does not answer is not
+    /// considered absent, because it may be running and the fault may be local.
+    /// </summary>
     public bool NeedsAbsentSeeds => (Links.Holders.Count == 0 || !HasHeardEnough)
         && Links.Listed.Any(link => link.IsAbsent) && Links.Listed.All(link => link.IsAbsent
             || (link.Contact is { } seed && Links.WhyForeign(seed.Hello) is null));
 
-    /// <summary>A seed that has run alone must hear all others on its list: one of them may have run alone
-    /// too.</summary>
+    /// <summary>
+    /// False if this seed is its group's only member and has not yet heard from every listed seed. It must wait for
+    /// them, because another seed may also have formed a group on its own.
+    /// </summary>
     private bool HasHeardEnough => _node?.Record?.Members.Count != 1 || Links.Listed.All(l => l.Contact is not null);
 
     /// <summary>The silos that formed the group; null unless this silo was one of them and still has the same
@@ -91,8 +95,8 @@ internal sealed class SeedGroup : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lets a new seed become a member once its silo has started. If it did so earlier and the silo were then refused,
-    /// a group of one could have become a group of two that has no majority.
+    /// Makes a new seed join the group, but only after its silo has started. If the seed joined earlier and its silo
+    /// were then refused, a one-member group could be left with two members and no majority.
     /// </summary>
     public void JoinAfter(Task started)
     {
@@ -114,7 +118,10 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (_node is not null) await _node.DisposeAsync();
     }
 
-    /// <summary>Chooses the nodes that this seed's node is opened with; null if it must not open yet.</summary>
+    /// <summary>
+    /// Chooses the nodes with which this seed forms a group, or through which it joins one; null if the seed's node
+    /// must not be opened yet.
+    /// </summary>
     private string[]? ChooseNodes(SeedNode node)
     {
         if (node.Record is not null) return [];
@@ -142,9 +149,9 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (_node?.Record?.Members.Count > 1) return;
         SeedHello[] formed = [.. others.Where(hello => hello.Group is not null)];
         if (formed.Length > 0 && formed.All(hello => Links.WhyForeign(hello) is not null))
-            throw new FormationException($"The seeds belong to another cluster than this silo ({Links.Describe()}). To "
-                + "join them, a silo needs their ClusterId, and no folder 'seed' or 'store' of another cluster. Two "
-                + "clusters cannot be merged, and 'store' holds the data: see which one to keep before you delete it.");
+            throw new FormationException($"The seeds belong to another cluster ({Links.Describe()}). To "
+                + "join them, this silo needs their ClusterId and no 'seed' or 'store' folder of another cluster. Two "
+                + "clusters cannot be merged, and 'store' holds the data: decide which to keep before deleting it.");
     }
 
     private async Task JoinAsync(SeedNode node, Task started)
@@ -159,7 +166,7 @@ internal sealed class SeedGroup : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The silo stops.
+            // The silo is stopping.
         }
         catch (Exception failure)
         {

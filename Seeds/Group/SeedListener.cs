@@ -114,7 +114,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
     private static async Task RequireTlsAsync(Socket socket, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
-        // A probe connects and sends nothing. It is not logged as refused.
+        // Do not log a refusal for a TCP health probe, which connects and sends nothing.
         if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
             throw new EndOfStreamException();
         if (!TlsHandshake.Begins(first)) throw new AuthenticationException(TlsHandshake.NoTls);

@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// A seed's node is named after its silo, with a random suffix: <c>host-a~3f9c01d2</c>. The name is that of its folder.
-/// So a seed that lost its folder is a new node, and cannot vote a second time in place of the old one.
+/// A seed's node is named after its silo, with a random suffix: <c>host-a~3f9c01d2</c>. The name is stored as the name
+/// of the node's folder. A seed that has lost its folder therefore becomes a new node, and cannot vote a second time
+/// under its old identity.
 /// </summary>
 internal static class SeedNames
 {

@@ -51,7 +51,8 @@ internal sealed class SeedNode : IAsyncDisposable
     public async Task LoadAsync()
     {
         await using var disk = new LocalDisk(Folder);
-        // Other seeds may begin to form a group with this name as soon as they hear it, so it must outlive a restart.
+        // Persist the name now by creating its folder. Other seeds may start forming a group that includes the name as
+        // soon as they hear it, so it must survive a restart.
         await disk.CreateDirectoryAsync("");
         if (await NodeStorage.FindFormationAsync(disk) is { } record) _stored = FormationRecord.Decode(record);
     }
@@ -155,8 +156,9 @@ internal sealed class SeedNode : IAsyncDisposable
             },
         },
         LogSegmentBytes = LogBytes,
-        // The table is tiny, and silos must be able to start and stop while a disk is nearly full. Digests are not
-        // compared, because a differing replica would stop this seed before it could be refilled.
+        // The disk space guard is off, because the table is tiny and silos must be able to start and stop while a disk
+        // is nearly full. Digest checks are off, because a diverged replica would stop this seed before the replica
+        // could be rebuilt.
         Replica = new() { SnapshotLogBytes = LogBytes, GuardsSpace = false, CheckInterval = TimeSpan.Zero },
         Time = StoreClock.Instance,
         Scheduler = TaskScheduler.Default,

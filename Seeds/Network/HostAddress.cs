@@ -8,10 +8,10 @@ namespace Orleans.Raft.Seeds;
 /// <c>silo-1.example</c>.</summary>
 internal sealed record HostAddress(string Host, int Port)
 {
-    /// <summary>The port of a gateway that is written without one.</summary>
+    /// <summary>The default port of a gateway.</summary>
     public const int GatewayPort = 30000;
 
-    /// <summary>The port of a seed that is written without one.</summary>
+    /// <summary>The default port of a seed.</summary>
     public const int SeedPort = 11110;
 
     /// <summary>Parses a comma-separated list.</summary>

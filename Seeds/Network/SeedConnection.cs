@@ -11,7 +11,7 @@ internal sealed class SeedConnection(SeedLinks links) : IStoreConnection
 
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(1);
 
-    // Transactions need level 1. Every version that supports seeds has that level.
+    // Transactions need feature level 1, which every version that supports seeds has.
     private static readonly StoreRoutes Routes =
         new(new RangeMap([new GroupDescriptor(Group, [], [], 1, 1, [])]) { Level = 1 }, new StoreLimits());
 

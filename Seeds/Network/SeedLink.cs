@@ -35,7 +35,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
     /// <summary>Completes when the first attempt has succeeded or failed.</summary>
     public Task Tried => _tried.Task;
 
-    /// <summary>Makes the link close its connection after the next hello, and open no other.</summary>
+    /// <summary>Makes the link close its connection after the next hello, without reconnecting.</summary>
     public void End() => _isEnded = true;
 
     public async Task RunAsync(Func<SeedHello> introduce, Action<SeedHello> hear, CancellationToken stopping)
@@ -55,7 +55,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
                     is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData;
                 Problem = failure is TimeoutException or OperationCanceledException ? "no answer" : failure.Message;
                 if (failure is IOException && _contact is null)
-                    Problem = $"{Problem.TrimEnd('.')} (as a seed does if it needs TLS or another certificate)";
+                    Problem = $"{Problem.TrimEnd('.')} (the seed may require TLS or a different certificate)";
             }
             _contact = null;
             _tried.TrySetResult();

@@ -4,11 +4,11 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// One process's connections to the listed seeds, and to the seeds that those name. Addresses are never stored, so a
-/// seed may come back at a new address. Thread-safe.
+/// One process's connections to the configured seeds, and to any other seeds that it learns of from them. Addresses are
+/// never persisted, so a seed may come back at a new address. Thread-safe.
 /// </summary>
-/// <param name="keepsGroup">Whether to stay with the first group that answers. A silo must, because another group has
-/// another membership table. A client may follow a cluster that was set up anew.</param>
+/// <param name="keepsGroup">Whether to stay with the first group that answers. True for silos, because a different
+/// group has a different membership table. Clients may switch to a cluster that was recreated.</param>
 /// <param name="tls">Null for plain text.</param>
 internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds, bool keepsGroup,
     ClusterTls? tls = null) : INetwork, IAsyncDisposable
@@ -43,7 +43,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
-    /// <summary>How many seeds that are not on the list this process connects to.</summary>
+    /// <summary>The number of links to seeds that are not on the configured list.</summary>
     public int LearnedCount
     {
         get
@@ -91,7 +91,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         {
             if (WhyForeign(hello) is not null || _stopping.IsCancellationRequested) return;
             if (keepsGroup) _group ??= hello.Group;
-            // A listed seed that has not been tried yet would get a second connection.
+            // Wait until every listed seed has been tried once. Otherwise a listed seed could get a second connection.
             if (!Listed.All(link => link.Tried.IsCompleted)) return;
             if (hello.HoldsTable) ForgetGone(hello);
             foreach (string node in hello.Addresses.Keys.Except(Contacts.Select(contact => contact.Node)))
@@ -127,8 +127,8 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
     }
 
     /// <summary>
-    /// Closes the links to unlisted seeds that neither this process nor a working seed reaches. If such a seed comes
-    /// back, the others name it again.
+    /// Closes the links to unlisted seeds that neither this process nor the given working seed can reach. If such a
+    /// seed comes back, this process learns of it again from the other seeds.
     /// </summary>
     private void ForgetGone(SeedHello working)
     {

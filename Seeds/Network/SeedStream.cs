@@ -24,8 +24,9 @@ internal enum SeedMessageKind : byte
 internal readonly record struct SeedMessage(SeedMessageKind Kind, int Call, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Messages on a stream: a format version and a kind of one byte each, the call and the body's length in four
-/// little-endian bytes each, and the body. Any thread may write; one reads.
+/// Reads and writes messages on a stream. A message consists of the format version (1 byte), the kind (1 byte), the
+/// call number and the body length (4 bytes each, little-endian), and the body. Any thread may write, but there must be
+/// only one reader.
 /// </summary>
 internal sealed class SeedStream(Stream stream) : IDisposable
 {

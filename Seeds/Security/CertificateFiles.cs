@@ -53,7 +53,7 @@ internal static class CertificateFiles
         {
             X509Certificate2Collection certificates = [];
             certificates.ImportFromPem(SettingSource.TextOf(file));
-            // The import skips a certificate that is only half written.
+            // The import silently skips a half-written certificate, so count the BEGIN lines to detect one.
             int begun = file.AsSpan().Count("-----BEGIN CERTIFICATE-----"u8);
             return begun > 0 && certificates.Count == begun ? certificates : throw new CryptographicException();
         });

@@ -6,12 +6,14 @@ using System.Text;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// An optional text at the start of a gateway's connection. A client sends its token in it, and a gateway sends why it
-/// refuses the client. The format is a mark of four bytes, the length in two little-endian bytes, and UTF-8. Orleans'
-/// own first four bytes are a small length, so the two cannot be confused.
+/// An optional string at the start of a gateway connection. A client uses it to send its token, and a gateway uses it
+/// to say why it refuses the client. The format is a four-byte marker, a two-byte little-endian length, and UTF-8 text.
+/// Orleans' own protocol starts with a small four-byte length, which cannot be mistaken for the marker.
 /// </summary>
-/// <remarks>Without TLS, both first exchange an empty text. So a client that lacks its TLS settings by mistake is
-/// refused before it has sent its token.</remarks>
+/// <remarks>
+/// Without TLS, client and gateway first exchange an empty string. A client whose TLS settings are missing by mistake
+/// is therefore refused before it sends its token unencrypted.
+/// </remarks>
 internal static class GatewayGreeting
 {
     private const int HeaderBytes = 6;

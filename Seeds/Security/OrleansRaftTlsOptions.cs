@@ -43,8 +43,10 @@ public abstract class OrleansRaftTlsOptions
         TlsSiloNames = section.GetSection(nameof(TlsSiloNames)).ReadList();
     }
 
-    /// <summary>Refuses a JSON array or object. It has no text, and treating it as "not set" would switch a protection
-    /// off.</summary>
+    /// <summary>
+    /// Reads a string setting, and refuses a JSON array or object. Those have no string value, and treating them as
+    /// "not set" would silently disable a security feature.
+    /// </summary>
     private protected static string? ReadText(IConfigurationSection section, string key) =>
         section.GetSection(key).GetChildren().Any()
             ? throw new SecuritySettingException(key, "must be one text, not a list")

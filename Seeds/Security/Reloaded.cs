@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>
-/// A value that is made from files, and made again when they change. While they cannot be used, the last good value
-/// stays. Contents are compared, because file events and times miss a swapped symbolic link.
+/// A value that is loaded from files and reloaded when they change. While the files are unusable, the last good value
+/// stays in effect. Changes are detected by comparing contents, because file events and timestamps miss a swapped
+/// symbolic link.
 /// </summary>
 internal sealed class Reloaded<T> where T : class
 {
@@ -33,7 +34,7 @@ internal sealed class Reloaded<T> where T : class
         try
         {
             byte[][] contents = Read();
-            // A file that is still being written can look valid, so a change counts when it is read a second time.
+            // A partly written file can look valid, so accept a change only when two consecutive reads agree.
             if (!AreEqual(contents, Interlocked.Exchange(ref _lastRead, contents))) return;
             if (!AreEqual(contents, _contents))
             {
@@ -43,7 +44,7 @@ internal sealed class Reloaded<T> where T : class
             }
             _problem = null;
         }
-        // No caller waits for this, and the next change must still be read.
+        // Catch everything: no caller would see the exception, and later changes must still be picked up.
         catch (Exception failure)
         {
             if (_problem != failure.Message) SecurityLog.NotReloaded(logger, _name, failure.Message);
@@ -57,7 +58,7 @@ internal sealed class Reloaded<T> where T : class
     private byte[][] Read() => [.. _sources.Select(source => source.Read())];
 }
 
-/// <summary>Calls an action every second, and never twice at a time.</summary>
+/// <summary>Calls an action every second. Calls never overlap.</summary>
 internal sealed class ReloadTimer : IDisposable
 {
     private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1));

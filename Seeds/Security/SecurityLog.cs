@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>Logs refusals. Refused processes try again many times a second, so the same refusal is logged once in ten
-/// seconds. Any thread may call it.</summary>
+/// seconds. Thread-safe.</summary>
 internal sealed partial class SecurityLog(ILogger logger)
 {
     public const string Category = "Orleans.Raft.Security";

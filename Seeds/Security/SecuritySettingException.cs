@@ -2,11 +2,16 @@ using System.Text.Json;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>A security setting, or the file that it names, cannot be used. The message never holds a secret.</summary>
+/// <summary>
+/// Thrown when a security setting, or the file that it names, cannot be used. The message never contains a secret.
+/// </summary>
 internal sealed class SecuritySettingException(string key, string problem)
     : OrleansException($"OrleansRaft:{key} {problem}.")
 {
-    /// <summary>The message for a program that also takes the setting on its command line.</summary>
+    /// <summary>
+    /// Returns the error message. If the setting's command-line option is among <paramref name="options"/>, the message
+    /// names that option too, as in <c>OrleansRaft:TlsCa (--tls-ca)</c>.
+    /// </summary>
     public string DescribeWith(IEnumerable<string> options) =>
         options.Contains(OptionOf(key)) ? $"OrleansRaft:{key} ({OptionOf(key)}) {problem}." : Message;
 

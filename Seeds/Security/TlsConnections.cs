@@ -6,15 +6,18 @@ using Orleans.Connections.Security;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>Puts Orleans' TLS on its connections. Later steps find the <see cref="TlsHandshake"/> among the
-/// connection's features.</summary>
+/// <summary>
+/// Adds Orleans' TLS middleware to connections. Later middleware finds the <see cref="TlsHandshake"/> among the
+/// connection's features.
+/// </summary>
 internal static class TlsConnections
 {
     // With NoCertificate, Orleans installs no validation callback, and each handshake can bring its own.
     private static readonly TlsOptions Options = new()
     {
         RemoteCertificateMode = RemoteCertificateMode.NoCertificate,
-        // Orleans insists on a selector. The handshake replaces it, because a selector cannot give intermediates.
+        // Orleans requires a certificate selector, but it is never called. The handshake replaces it, because a
+        // selector cannot supply intermediate certificates.
         LocalServerCertificateSelector = (_, _) => throw new UnreachableException(),
         OnAuthenticateAsServer = (connection, options) => connection.Features.GetRequiredFeature<TlsHandshake>()
             .AsServer((SslServerAuthenticationOptions)options.SslServerAuthenticationOptions),

@@ -51,7 +51,7 @@ internal sealed class TlsHandshake(TlsCertificates certificates, TlsPeer expecte
         options.CertificateChainPolicy = certificates.CreatePolicy(TlsCertificates.ClientUse);
         options.RemoteCertificateValidationCallback = Accepts;
         options.EnabledSslProtocols = Protocols;
-        // A resumed session does not bring the intermediates that the check needs.
+        // A resumed session does not include the intermediate certificates that validation needs.
         options.AllowTlsResume = false;
         return options;
     }

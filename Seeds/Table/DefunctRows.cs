@@ -4,9 +4,11 @@ namespace Orleans.Raft.Seeds;
 /// rows.</summary>
 internal static class DefunctRows
 {
-    /// <summary>Whether a silo is not active and its row was last changed before a time. The row need not say that the
-    /// silo is dead, because a silo may also die while it starts or stops. The latest time in the row counts: of its
-    /// start, of its heartbeat, and of the votes against it.</summary>
+    /// <summary>
+    /// Whether a silo is not active and its row was last changed before the given time. The status need not be Dead,
+    /// because a silo can also die while starting or stopping. The row's last change is the latest of the silo's start
+    /// time, its heartbeat, and the votes to declare it dead.
+    /// </summary>
     public static bool IsDefunct(this MembershipEntry entry, DateTimeOffset before) => entry.Status != SiloStatus.Active
         && (entry.SuspectTimes ?? []).Select(vote => vote.Item2).Append(entry.StartTime).Append(entry.IAmAliveTime)
             .Max() < before.UtcDateTime;

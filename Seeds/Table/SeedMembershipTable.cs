@@ -6,11 +6,13 @@ namespace Orleans.Raft.Seeds;
 
 /// <summary>Orleans' membership table in the seeds' group.</summary>
 /// <remarks>
-/// The value of the key <c>version</c> is the table's version. The store's own version of that key is the table's etag.
-/// Every insert and update is a transaction that checks and rewrites that key. A silo has its row under
-/// <c>silos/ADDRESS/row</c>. Its heartbeat is under <c>silos/ADDRESS/alive</c>, so that it never conflicts with a vote.
+/// The key <c>version</c> holds the table's version, and the store's version number for that key serves as the table's
+/// etag. Every insert and update is a transaction that checks and rewrites that key. A silo's row is stored under
+/// <c>silos/ADDRESS/row</c>. Its heartbeat is stored separately, under <c>silos/ADDRESS/alive</c>, so that a heartbeat
+/// never conflicts with a vote to declare the silo dead.
 /// </remarks>
-/// <param name="firstVersion">The version of a new table. A table with a lower one is raised to it.</param>
+/// <param name="firstVersion">The initial version of a new table. If an existing table's version is lower, it is raised
+/// to this value.</param>
 internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluster, int firstVersion = 0)
     : IMembershipTable
 {
