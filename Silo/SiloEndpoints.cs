@@ -34,7 +34,7 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
                 string advice = failure.SocketErrorCode == SocketError.AddressNotAvailable
                     ? "no network interface has that address: correct --address, or add --listen-any where others "
                         + "reach this machine by an address that it does not have itself"
-                    : "stop what uses it or take another port";
+                    : "stop the program that uses it, or choose another port";
                 return $"{SiloSettings.Section}:{key} ({option}) is {endpoint.Port}, and {endpoint} cannot be listened "
                     + $"on ({failure.Message}); {advice}.";
             }

@@ -52,7 +52,8 @@ internal static class SiloHost
             options.GatewayListeningEndpoint = endpoints.Gateway;
         });
         silo.UseOrleansRaftSecurity().AddClustering(settings);
-        // A frame to a host that is gone fails fast and is dropped. The first TLS handshake of a process is slow.
+        // Keep the connection timeout short, so that a frame to a host that is gone fails fast and is dropped. Allow
+        // more time with TLS, because a process's first handshake is slow.
         silo.Services.AddOptions<ConnectionOptions>().Configure<SiloSecurity>((connections, security) =>
             connections.OpenConnectionTimeout = TimeSpan.FromSeconds(security.Tls is null ? 1 : 3));
         silo.AddOrleansRaft(raft => ConfigureStore(raft, settings));

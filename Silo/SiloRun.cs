@@ -14,8 +14,10 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
 {
     public const int BadStart = 2;
 
-    /// <summary>How long Orleans and the storage may take to stop, after leadership was handed over. With the default
-    /// of <c>--stop-within</c> a silo ends within 25 s: container hosts usually kill a process after 30 s.</summary>
+    /// <summary>
+    /// How long Orleans and the storage may take to stop after leadership was handed over. With the default
+    /// <c>--stop-within</c>, a silo exits within 25 s, before the 30 s after which container hosts usually kill it.
+    /// </summary>
     public static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
 
     public async Task<int> RunAsync()
@@ -52,7 +54,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     }
 
     /// <summary>Starts the silo and waits until it serves.</summary>
-    /// <returns>Null if it serves; otherwise it has ended, with this exit code.</returns>
+    /// <returns>Null if the silo is serving; otherwise the exit code with which it ended.</returns>
     private async Task<int?> StartAsync(IHost host, HealthServer probes, SiloEndpoints endpoints, Task stopSignal,
         CancellationToken cancellationToken)
     {
@@ -92,7 +94,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         catch (Exception failure) when (RootOf(failure) is ArgumentException or FormationException or IOException
             or InvalidDataException or OrleansException or UnauthorizedAccessException)
         {
-            // A host that did not finish its start cannot be stopped; disposing of it ends what runs.
+            // A host that did not finish starting cannot be stopped. Disposing it stops the services that did start.
             if (isStarted) await host.StopAsync(CancellationToken.None);
             return Refuse("Start", $"{settings.Name} with data in "
                 + $"{Path.Combine(settings.Storage.Data, settings.Name.Value)}: {RootOf(failure).Message}");

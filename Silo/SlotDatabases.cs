@@ -26,7 +26,9 @@ internal sealed class SlotDatabases(IReadOnlyList<Slot> slots)
         foreach (Slot slot in slots) yield return await new SlotSchema(OptionsOf(slot)).PrepareAsync(Guid.NewGuid);
     }
 
-    /// <summary>Accepts the server that a slot's connection leads to now as the slot's own.</summary>
+    /// <summary>
+    /// Accepts the server that a slot's connection string currently points to as the slot's database server.
+    /// </summary>
     /// <exception cref="ArgumentException">There is no such slot.</exception>
     public Task<string> AcceptAsync(string name) => new SlotSchema(OptionsOf(Find(name))).AcceptAsync();
 

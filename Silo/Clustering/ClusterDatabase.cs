@@ -21,14 +21,18 @@ internal sealed class ClusterDatabase(string connectionString, IReadOnlyList<str
 
     private const string Part = "orleans";
 
-    /// <summary>The steps that build the schema, oldest first. The version of a database is the number of steps that it
-    /// has. A released step never changes. A running silo keeps the queries that it read at its start, so a new step
-    /// must leave these working.</summary>
+    /// <summary>
+    /// The migration steps that build the schema, oldest first. A database's version is the number of steps applied to
+    /// it. A released step never changes. A running silo keeps using the queries that it read at startup, so a new step
+    /// must not break those queries.
+    /// </summary>
     public static IReadOnlyList<string> Steps { get; } = [ReadStep("orleans-1.sql")];
 
-    /// <summary>Improved queries for the same tables. Silos work with and without them, so they do not count as a step:
-    /// a higher version would keep silos of 0.1.0 from starting. They are applied after all steps, so change these
-    /// queries only in orleans-queries.sql.</summary>
+    /// <summary>
+    /// Improved queries for the existing tables. Silos work with or without them, so they are not a migration step: a
+    /// higher schema version would keep 0.1.0 silos from starting. They are applied after all steps, so change these
+    /// queries only in orleans-queries.sql.
+    /// </summary>
     private static readonly string s_queryUpdates = ReadStep("orleans-queries.sql");
 
     private readonly IReadOnlyList<string> _steps = steps ?? Steps;
@@ -121,8 +125,8 @@ internal sealed class ClusterDatabase(string connectionString, IReadOnlyList<str
     private void RefuseNewer(int found)
     {
         if (found > _steps.Count)
-            throw new ClusterDatabaseException($"{Place} has schema version {found}, and this program knows none later "
-                + $"than {_steps.Count}: a newer program has upgraded it; start that one.");
+            throw new ClusterDatabaseException($"{Place} has schema version {found}, but this program supports none "
+                + $"later than {_steps.Count}: a newer program has upgraded it; start that one.");
     }
 
     /// <summary>Refuses a database with tables from Orleans' own scripts: they belong to another application's

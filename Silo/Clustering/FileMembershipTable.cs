@@ -3,9 +3,9 @@ using System.Text.Json;
 namespace Orleans.Raft.Silo;
 
 /// <summary>
-/// Orleans' membership table in a file that all silos of one machine share. Any silo may die, even the first one. Every
-/// change reads, changes and replaces the file while it holds an exclusive lock on a second file. The lock ends with
-/// its process.
+/// Orleans' membership table in a file that all silos of one machine share. Any silo may die, even the first one. Each
+/// update reads, modifies and replaces the file while holding an exclusive lock on a second file. The lock is released
+/// automatically if the process that holds it exits.
 /// </summary>
 internal sealed class FileMembershipTable(string path) : IMembershipTable
 {
@@ -63,7 +63,7 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
             await using (FileStream written = Open(next, FileMode.Create, FileShare.Read))
             {
                 await written.WriteAsync(file.ToJson());
-                // Otherwise a power failure could leave an empty file, on which no silo starts.
+                // Otherwise a power failure could leave an empty file, which would keep all silos from starting.
                 written.Flush(flushToDisk: true);
             }
             File.Move(next, _path, overwrite: true);
@@ -80,8 +80,8 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
         }
         catch (Exception failure) when (failure is JsonException or InvalidDataException)
         {
-            throw new InvalidDataException($"{_path} is no membership file ({failure.Message}). Stop all silos of the "
-                + "cluster and delete it: the next silo that starts makes a new one.", failure);
+            throw new InvalidDataException($"{_path} is not a membership file ({failure.Message}). Stop all silos of "
+                + "the cluster and delete it: the next silo that starts makes a new one.", failure);
         }
     }
 

@@ -32,8 +32,8 @@ internal static class SiloClustering
     {
         silo.Configure<ClusterMembershipOptions>(membership =>
         {
-            // Elections do not depend on this. But a silo that starts probes all others, and waits until those that are
-            // dead have been declared dead.
+            // Raft elections do not depend on these timeouts, but startup does: a starting silo probes all other silos,
+            // and waits until the crashed ones have been declared dead.
             membership.ProbeTimeout = TimeSpan.FromSeconds(2);
             membership.NumMissedProbesLimit = 5;
         });

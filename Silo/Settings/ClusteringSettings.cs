@@ -33,9 +33,9 @@ internal sealed record ClusteringSettings
         reader.Check("Clustering", kind is BySeeds or Development or PostgreSql,
             $"{BySeeds}, {Development} or {PostgreSql}");
         foreach (string key in (string[])["Seeds", "SeedPort", "SeedEpoch"])
-            reader.Check(key, !reader.Has(key) || kind == BySeeds, $"left out without --clustering {BySeeds}");
+            reader.Check(key, !reader.Has(key) || kind == BySeeds, $"left out unless --clustering is {BySeeds}");
         reader.Check("Slots", storage.Slots is null || kind == PostgreSql,
-            $"left out without --clustering {PostgreSql}");
+            $"left out unless --clustering is {PostgreSql}");
         var settings = new ClusteringSettings
         {
             ClusterId = reader.Text("ClusterId", "orleans-raft"),

@@ -15,10 +15,11 @@ internal static class ConnectionText
                 ? "is missing or names no Host"
                 : null;
         }
-        // Npgsql's message names the unknown keyword, which can be the part of a password after a semicolon.
+        // Do not show Npgsql's message. It quotes the unknown keyword, which may really be the rest of a password that
+        // contains a semicolon.
         catch (Exception failure) when (failure is ArgumentException or FormatException or KeyNotFoundException)
         {
-            return "is no connection string of Npgsql: check its keywords and values, and put a password with a "
+            return "is not an Npgsql connection string: check its keywords and values, and put a password with a "
                 + "semicolon in quotes";
         }
     }

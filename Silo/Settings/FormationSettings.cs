@@ -27,7 +27,7 @@ internal sealed record FormationSettings
             $"names of slots ({all})");
         reader.Check("Nodes", nodes.All(node => node.Length > 0)
             && nodes.Distinct(StringComparer.Ordinal).Count() == nodes.Length,
-            "names separated by commas, none empty, none twice");
+            "names separated by commas, with no empty or duplicate names");
         var settings = new FormationSettings
         {
             Nodes = [.. nodes.Select(node => new NodeName(node))],
@@ -39,7 +39,7 @@ internal sealed record FormationSettings
             SplitKeys = reader.Keys("SplitAt"),
         };
         reader.Check("Join", slots is null || !settings.Joins,
-            "left out with Slots (--slots): silos come and go by themselves");
+            "left out with Slots (--slots): silos join and leave automatically");
         reader.Check("Groups", settings.Groups is not { } groups || settings.SplitKeys is not { } keys
             || keys.Count + 1 == groups, "left out with SplitAt (--split-at), or one more than its keys");
         return settings;

@@ -29,7 +29,9 @@ internal static class SecuritySettings
         ("DataNames", "--data-names", "The names in the certificates that may use data, comma-separated."),
     ];
 
-    /// <summary>The settings that have no option, because other users of a machine can see command lines.</summary>
+    /// <summary>
+    /// The secret settings. They have no command-line option, because other users of a machine can see command lines.
+    /// </summary>
     public static readonly IReadOnlyList<string> Secrets = ["TlsPassword", "AdminToken", "DataToken"];
 
     /// <summary>Reads the settings and their files, and returns the first problem if there is one.</summary>

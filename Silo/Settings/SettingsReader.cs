@@ -65,7 +65,7 @@ internal sealed class SettingsReader(IConfigurationSection section)
         {
             bool valid = TryUnescape(word, out byte[] bytes) && bytes.Length > 0
                 && (keys.Count == 0 || bytes.AsSpan().SequenceCompareTo(keys[^1]) > 0);
-            Check(key, valid, $"keys that ascend, none empty, \\xHH for a byte ('{word}' breaks that)");
+            Check(key, valid, $"non-empty keys in ascending order, with \\xHH for a byte ('{word}' is invalid)");
             keys.Add(bytes);
         }
         return keys;

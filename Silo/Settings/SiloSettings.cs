@@ -75,7 +75,7 @@ internal sealed record SiloSettings
 
     public required NodeName Name { get; init; }
 
-    /// <summary>Where the silo stands, such as a rack; empty for none.</summary>
+    /// <summary>The silo's location, such as its rack; empty if not set.</summary>
     public required string Zone { get; init; }
 
     public required FormationSettings Formation { get; init; }

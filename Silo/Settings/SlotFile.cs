@@ -27,8 +27,8 @@ internal static class SlotFile
     /// <param name="problem">Says what is wrong. It never shows a connection string.</param>
     public static IReadOnlyList<Slot>? Read(string path, out string problem)
     {
-        problem = path.Length == 0 ? "it is no path: it is empty"
-            : path.Contains('\0', StringComparison.Ordinal) ? "it is no path: it holds a NUL character"
+        problem = path.Length == 0 ? "it is empty"
+            : path.Contains('\0', StringComparison.Ordinal) ? "the path contains a NUL character"
             : "";
         if (problem.Length > 0) return null;
         try
