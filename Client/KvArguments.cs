@@ -55,8 +55,10 @@ internal sealed class KvArguments
 
     public RootCommand Root { get; }
 
-    /// <summary>Puts <c>--</c> before the command, so that an option after it (<c>bench --clients 8</c>) is the
-    /// command's.</summary>
+    /// <summary>
+    /// Inserts <c>--</c> before the shell command, so that later options, as in <c>bench --clients 8</c>, are passed to
+    /// the command instead of being parsed by the tool.
+    /// </summary>
     public static string[] Split(string[] arguments)
     {
         int at = 0;
@@ -106,10 +108,11 @@ internal sealed class KvArguments
         {
             if (!string.IsNullOrWhiteSpace(new NpgsqlConnectionStringBuilder(database).Host)) return database;
         }
-        // Npgsql's message names the unknown keyword, which can be the part of a password after a semicolon.
+        // Do not show Npgsql's message. It quotes the unknown keyword, which may really be the rest of a password that
+        // contains a semicolon.
         catch (Exception failure) when (failure is ArgumentException or FormatException or KeyNotFoundException)
         {
-            throw new ArgumentException("--database is no connection string of Npgsql: check its keywords and values, "
+            throw new ArgumentException("--database is not an Npgsql connection string: check its keywords and values, "
                 + "and put a password with a semicolon in quotes.");
         }
         throw new ArgumentException("--database names no Host; write Npgsql's connection string, such as "

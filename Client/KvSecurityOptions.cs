@@ -30,8 +30,10 @@ internal sealed class KvSecurityOptions
 
     public IEnumerable<Option> Options => _options.Values;
 
-    /// <summary>The section OrleansRaft of the environment and the options, as configuration. Other sections are left
-    /// out, because Orleans would apply its own.</summary>
+    /// <summary>
+    /// Builds the configuration section <c>OrleansRaft</c> from environment variables and command-line options. Other
+    /// sections are left out, because Orleans would apply any settings that it finds in its own section.
+    /// </summary>
     public IEnumerable<KeyValuePair<string, string?>> Read(ParseResult parsed) => new ConfigurationBuilder()
         .AddEnvironmentVariables().AddInMemoryCollection(ReadOptions(parsed)).Build().GetSection("OrleansRaft")
         .AsEnumerable();
@@ -42,7 +44,7 @@ internal sealed class KvSecurityOptions
         {
             if (parsed.GetValue(option) is not { } value) continue;
             yield return new($"OrleansRaft:{key}", value);
-            // A file on the command line also overrides the secret itself in the environment.
+            // An option such as --token-file also overrides a secret that is set directly in the environment.
             if (key.EndsWith("File", StringComparison.Ordinal)) yield return new($"OrleansRaft:{key[..^4]}", null);
         }
     }

@@ -25,9 +25,10 @@ internal static class KvTool
     public static async Task<int> RunAsync(KvRequest request, CancellationToken cancellationToken)
     {
         if (await OfflineCommands.TryExecuteAsync(request.Command, cancellationToken) is { } ended) return ended;
-        // The host ends with the process. Stopping it would only close sockets, and take a tenth of a command's time.
+        // The host is never stopped; it ends with the process. Stopping it would only close sockets, and would take
+        // about a tenth of a command's run time.
         IHost host = Build(request);
-        using ILoggerProvider? log = host.Services.GetService<ILoggerProvider>(); // Writes its last lines.
+        using ILoggerProvider? log = host.Services.GetService<ILoggerProvider>(); // Disposing flushes the log.
         ClientSecurity? security = null;
         try
         {

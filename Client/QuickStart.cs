@@ -4,7 +4,7 @@ using Orleans.Serialization.Configuration;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Removes work from the start of Orleans' client that <c>kv</c> does not need.</summary>
+/// <summary>Speeds up the Orleans client's startup by removing steps that <c>kv</c> does not need.</summary>
 internal static class QuickStart
 {
     public static void RemoveUnusedServices(IServiceCollection services)
@@ -15,7 +15,8 @@ internal static class QuickStart
     private static bool IsUnused(ServiceDescriptor service) =>
         // This validator builds a serializer for every parameter of every grain method. Silos make the same check.
         service.ImplementationType == typeof(SerializerConfigurationValidator)
-        // The types that only silos exchange. Their assembly comes with the package for --database.
+        // Serializer metadata for types that only silos exchange. Their assembly is a dependency of the package that
+        // --database needs.
         || (service.ServiceType == typeof(IConfigureOptions<TypeManifestOptions>)
             && service.ImplementationType?.Assembly.GetName().Name == "Orleans.Runtime");
 }
