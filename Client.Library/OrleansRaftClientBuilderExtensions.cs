@@ -39,8 +39,8 @@ public static class OrleansRaftClientBuilderExtensions
     }
 
     /// <summary>
-    /// Connects to the cluster through any of these hosts that answers. Their names are resolved again and again. This
-    /// needs no database.
+    /// Connects to the cluster through any of the given hosts that answers. The host names are resolved periodically.
+    /// No database is needed.
     /// </summary>
     /// <param name="hosts">The hosts, separated by commas: <c>10.0.0.1:30000,[2001:db8::1]:30000,silo-1.example</c>.
     /// The default port is 30000.</param>

@@ -41,9 +41,11 @@ public static class OrleansRaftClientHostingExtensions
         return builder.UseOrleansRaftSecurity();
     }
 
-    /// <summary>Sets the client's TLS and token. The library's other methods already apply what the configuration says,
-    /// so this one is needed only for settings in code.</summary>
-    /// <param name="configure">Overrides what the configuration section <c>OrleansRaft</c> says.</param>
+    /// <summary>
+    /// Sets the client's TLS options and token. Call this only to set them in code: the library's other methods already
+    /// apply the values from the configuration.
+    /// </summary>
+    /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static IClientBuilder UseOrleansRaftSecurity(this IClientBuilder builder,
         Action<OrleansRaftClientSecurityOptions>? configure = null)
     {

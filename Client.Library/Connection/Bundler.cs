@@ -4,8 +4,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>
-/// Puts batches that leave for the same silo at the same moment into one message, because a message costs far more than
-/// its content. A batch waits only for work that is queued already, never for a timer. Any thread may call it.
+/// Combines batches that are sent to the same silo at the same moment into one message, called a bundle. The overhead
+/// of a message is far greater than the cost of its content. A batch waits only for work that is already queued, never
+/// for a timer. Thread-safe.
 /// </summary>
 /// <param name="send">Sends batches that have the same grain key and kind, and gives each its reply.</param>
 internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler)
@@ -38,7 +39,7 @@ internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, Task
         {
             lock (_lock)
             {
-                // While batches keep coming, more are likely to follow.
+                // Keep yielding as long as new batches arrive, because more are likely to follow.
                 if (_waiting.Count == seen || yields == MaxYields)
                 {
                     (leaving, _waiting) = (_waiting, []);

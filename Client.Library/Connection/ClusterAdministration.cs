@@ -13,7 +13,10 @@ internal sealed class ClusterAdministration(
     private const int MaxFailures = 3;
     private const int Routers = 64;
 
-    /// <summary>The search for a gateway newer than 0.1.0 asks one router per node, plus this many.</summary>
+    /// <summary>
+    /// When looking for a gateway newer than 0.1.0, the client makes one attempt per node plus this many extra
+    /// attempts.
+    /// </summary>
     private const int SpareTries = 8;
 
     private int _key;
@@ -24,7 +27,8 @@ internal sealed class ClusterAdministration(
         int failures = 0;
         bool wasAnswered = false;
         ClusterStatus? status = null;
-        // A silo that is starting knows no cluster yet, though others may. Each router may have another gateway.
+        // A silo that is still starting does not know the cluster yet, but other silos may. So try several router
+        // grains, each of which may be reached through a different gateway.
         for (int asked = 0; asked < Routers && failures < MaxFailures; asked++)
         {
             Task<ClusterViewMessage> call = cluster

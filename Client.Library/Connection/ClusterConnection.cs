@@ -6,8 +6,10 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Reaches the store through the cluster's gateways. Each try has a time limit, and the next try may use
-/// another gateway.</summary>
+/// <summary>
+/// Reaches the store through the cluster's gateways. Each attempt has a time limit, and the next attempt may use a
+/// different gateway.
+/// </summary>
 internal sealed class ClusterConnection : IStoreConnection
 {
     private const int Routers = 64;
@@ -39,8 +41,10 @@ internal sealed class ClusterConnection : IStoreConnection
         return call.IsCompletedSuccessfully ? await call : null;
     }
 
-    /// <summary>Calls <paramref name="changed"/> with the first routes and after every change of them, until it is
-    /// stopped. Never throws.</summary>
+    /// <summary>
+    /// Calls <paramref name="changed"/> with the initial routes and whenever they change, until <paramref name="stop"/>
+    /// is cancelled. Never throws.
+    /// </summary>
     public async Task FollowRoutesAsync(Action<StoreRoutes> changed, CancellationToken stop)
     {
         Guid seen = Guid.Empty;
@@ -78,10 +82,13 @@ internal sealed class ClusterConnection : IStoreConnection
         return await (isBundled ? _bundler.SendAsync(new(key, group, request)) : _calls.SendAsync(key, group, request));
     }
 
-    /// <summary>A client that is not connected yet throws at once. Here that becomes a failed task.</summary>
+    /// <summary>
+    /// An Orleans client that is not connected yet throws synchronously. This wrapper turns the exception into a
+    /// faulted task.
+    /// </summary>
     private static async Task<StoreRoutes?> AskAsync(IRouterGrain router) => Decode(await router.GetRoutes());
 
-    /// <summary>Returns another grain each time, which may be reached by another gateway.</summary>
+    /// <summary>Returns a different router grain each time, so that calls can go through different gateways.</summary>
     private IRouterGrain NextRouter() =>
         _cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _routerKey) & (Routers - 1));
 
@@ -95,6 +102,6 @@ internal sealed class ClusterConnection : IStoreConnection
 
 internal static partial class ConnectionLog
 {
-    [LoggerMessage(80, LogLevel.Debug, "A try failed: {Why}")]
+    [LoggerMessage(80, LogLevel.Debug, "An attempt failed: {Why}")]
     public static partial void Failed(ILogger logger, string why);
 }

@@ -5,8 +5,10 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Sends batches through gateways, each try within a time limit, and learns from the replies where the groups'
-/// leaders are. Any thread may call it.</summary>
+/// <summary>
+/// Sends batches through gateways, with a time limit on each attempt, and learns from the replies where the groups'
+/// leaders are. Thread-safe.
+/// </summary>
 internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeSpan attemptTimeout, ILogger logger)
 {
     private readonly IKvGrain?[] _grains = new IKvGrain?[GatewayKeys.Keys];

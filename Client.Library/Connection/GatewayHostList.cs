@@ -5,8 +5,10 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Finds gateways by a list of hosts. It resolves their names again and again, because a container that was
-/// restarted may have another address.</summary>
+/// <summary>
+/// Finds gateways from a list of hosts. The host names are resolved periodically, because a restarted container may
+/// have a different address.
+/// </summary>
 internal sealed class GatewayHostList(IReadOnlyList<HostAddress> hosts, IOptions<GatewayOptions> options)
     : IGatewayListProvider
 {

@@ -1,36 +1,44 @@
 namespace Orleans.Raft.Client;
 
 /// <summary>
-/// Chooses by which silo a call enters the cluster. Orleans sends all calls of one grain key by the same gateway, and
-/// the reply names the silo behind that gateway. So this class learns which key leads to which silo. Calls for a group
-/// then enter by its leader's silo, which saves a hop. Any thread may call it.
+/// Chooses the silo through which a call enters the cluster. Orleans sends all calls with the same grain key through
+/// the same gateway, and each reply names that gateway's silo. From the replies, this class learns which grain key
+/// leads to which silo. Calls for a group can then go directly to its leader's silo, which saves a hop. Thread-safe.
 /// </summary>
 internal sealed class GatewayKeys
 {
-    /// <summary>How many keys there are: far more than gateways, so that unused keys can lead to gateways that came
-    /// back.</summary>
+    /// <summary>
+    /// The number of grain keys. There are far more keys than gateways, so that unused keys are left for reaching a
+    /// gateway that comes back after an outage.
+    /// </summary>
     public const int Keys = 256;
 
     /// <summary>While no known key leads to a group's leader, one call in this many tries a new key.</summary>
     private const int ExplorePeriod = 16;
 
-    /// <summary>The most batches that a group sends alone after it was late in a bundle.</summary>
+    /// <summary>
+    /// The maximum number of batches that a group sends unbundled after it was too slow for a bundle's reply.
+    /// </summary>
     private const int MostAlone = 63;
 
     private readonly Lock _lock = new();
     private readonly string?[] _leadsTo = new string?[Keys];
 
-    /// <summary>Keys that gave no answer when they were used last, or that lead to the same silo as such a key. They
-    /// are avoided while there are others, because each try with one takes the full time limit.</summary>
+    /// <summary>
+    /// Marks the keys whose last call got no answer, and other keys that lead to the same silo. Marked keys are avoided
+    /// as long as other keys are available, because each unanswered attempt takes the full timeout.
+    /// </summary>
     private readonly bool[] _isSilent = new bool[Keys];
     private readonly Dictionary<uint, string> _leaders = [];
 
-    /// <summary>For each group, the silos that could not serve it since it was served last.</summary>
+    /// <summary>For each group, the silos that have failed to serve it since its last successful request.</summary>
     private readonly Dictionary<uint, HashSet<string>> _unable = [];
     private readonly bool[] _takesBundles = new bool[Keys];
 
-    /// <summary>For groups that were late in their last bundle: how many batches they send alone, and how many of those
-    /// are left.</summary>
+    /// <summary>
+    /// For each group that was late in its last bundle: how many batches it must send unbundled in total, and how many
+    /// of those remain.
+    /// </summary>
     private readonly Dictionary<uint, (int Alone, int Left)> _late = [];
     private int _used = 1;
     private int _next;
@@ -64,7 +72,8 @@ internal sealed class GatewayKeys
     /// Records whether a group was late in a bundle. A group that is repeatedly late stays out of bundles for longer
     /// each time, so that it seldom delays the others.
     /// </summary>
-    /// <param name="wasLate">Whether its reply had to be collected, for whatever reason.</param>
+    /// <param name="wasLate">Whether the group's reply was missing from the bundle's reply, for whatever reason, and
+    /// had to be fetched separately.</param>
     public void NoteBundled(uint group, bool wasLate)
     {
         lock (_lock)
@@ -75,10 +84,8 @@ internal sealed class GatewayKeys
     }
 
     /// <summary>Records an answer: to which silo the key leads, and which silo leads the group.</summary>
-    /// <param name="cannotServe">
-    /// Whether the silo could not serve the group and knows no silo that can. It may be cut off from the other silos,
-    /// so those are asked first.
-    /// </param>
+    /// <param name="cannotServe">Whether the silo could not serve the group and does not know which silo can. Such a
+    /// silo may be cut off from the cluster, so later calls try the other silos first.</param>
     public void Learn(
         uint group, int key, string servedBy, string? leader, bool cannotServe = false, bool takesBundles = false)
     {
@@ -121,7 +128,7 @@ internal sealed class GatewayKeys
             _next = (_next + 1) % _used;
             if (!_isSilent[_next] && !(_leadsTo[_next] is { } silo && unable?.Contains(silo) == true)) return _next;
         }
-        // All known keys were tried. Start again with all silos, and try a new key.
+        // No known key is usable. Give all silos another chance, and try a new key.
         _unable.Remove(group);
         return Explore();
     }

@@ -14,7 +14,7 @@ public sealed class OrleansRaftClientOptions
     /// <summary>How long to wait for the cluster's status from one gateway. Default 2 s.</summary>
     public TimeSpan StatusTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>(Client.Validate());

@@ -3,8 +3,11 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Lets answered transactions unlock their keys before the Orleans client closes its connections. A host calls
-/// every <see cref="StoppingAsync"/> before the first <see cref="StopAsync"/>.</summary>
+/// <summary>
+/// Lets transactions that have already returned their result unlock their keys before the Orleans client closes its
+/// connections. This works because a host calls <see cref="StoppingAsync"/> on all services before it calls
+/// <see cref="StopAsync"/> on any.
+/// </summary>
 internal sealed class TransactionShutdown(KvClient client) : IHostedLifecycleService
 {
     public Task StoppingAsync(CancellationToken cancellationToken) => client.FinishTransactionsAsync();

@@ -2,8 +2,10 @@ using System.IO.Pipelines;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Runs a check before the first read. It cannot run earlier, because a gateway says nothing until Orleans has
-/// written to it.</summary>
+/// <summary>
+/// Runs a check before the first read. The check cannot run earlier, because a gateway sends nothing until the Orleans
+/// client has written to the connection.
+/// </summary>
 internal sealed class CheckedReader(PipeReader inner, Func<Task> check) : PipeReader
 {
     public bool HasPassed { get; private set; }

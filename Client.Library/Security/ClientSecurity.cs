@@ -43,7 +43,7 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>The last failure to connect that may be due to TLS or the token; null if there was none.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The last such failure that a retry cannot fix; null if there was none.</summary>
+    /// <summary>The last TLS or token failure that a retry cannot fix; null if there was none.</summary>
     public string? Refusal => _refusal;
 
     public void Protect(IConnectionBuilder builder)
@@ -70,7 +70,7 @@ internal sealed class ClientSecurity : IDisposable
         catch (Exception failure) when (Tls is not null && !input.HasPassed
             && failure is IOException or OperationCanceledException)
         {
-            throw Fail(connection, "the connection ended after the TLS handshake, as it does if the client's "
+            throw Fail(connection, "the connection ended after the TLS handshake, which happens if the client's "
                 + "certificate is missing or not trusted", isRefusal: false);
         }
         finally
