@@ -10,7 +10,7 @@ internal readonly record struct CacheExpiry(long AbsoluteTicks, long SlidingTick
 {
     public const int Bytes = 2 * sizeof(long);
 
-    // Longer times are cut to this one, so that TimeSpan.MaxValue does not overflow.
+    // Longer durations are capped at this value, so that TimeSpan.MaxValue does not cause an overflow.
     private const long LongestTicks = 100 * 365 * TimeSpan.TicksPerDay;
 
     /// <summary>Extra time to live for a sliding entry. Reads within this time need not renew the entry.</summary>

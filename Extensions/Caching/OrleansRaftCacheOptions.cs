@@ -9,7 +9,7 @@ public sealed class OrleansRaftCacheOptions
     /// <summary>The largest value that an entry may have: 1 byte to 256 MiB. Default 16 MiB.</summary>
     public int MaxValueBytes { get; set; } = 16 << 20;
 
-    /// <summary>Returns every problem of these options; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -74,7 +74,8 @@ internal sealed class RaftDistributedCache(IKeyValueStore store, OrleansRaftCach
         var expiry = CacheExpiry.Read(entry.Span);
         DateTimeOffset now = time.GetUtcNow();
         TimeSpan? timeToLive = expiry.TimeToLive(now);
-        // The store removes rows a little late, and its clock stands still while the cluster is down.
+        // Check the expiry here too: the store removes expired rows a little late, and its clock stands still while the
+        // cluster is down.
         if (head.TimeLeft <= TimeSpan.Zero || timeToLive <= TimeSpan.Zero) return null;
         // The condition keeps a renewal from undoing a concurrent Set or Remove.
         if (expiry.NeedsRenewal(head.TimeLeft, now))

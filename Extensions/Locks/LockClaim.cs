@@ -8,7 +8,10 @@ namespace Orleans.Raft.Extensions;
 /// <summary>The store and the settings that all locks of one provider share.</summary>
 internal sealed record LockContext(IKeyValueStore Store, TimeSpan LeaseTime, ILogger Logger);
 
-/// <summary>One caller's claim to a lock. It holds the lock while the row has its unique value.</summary>
+/// <summary>
+/// One caller's claim to a lock. The caller holds the lock as long as the lock's row contains this claim's unique
+/// value.
+/// </summary>
 internal sealed partial class LockClaim(LockContext context, byte[] key, string holder)
 {
     /// <summary>The pause after the store failed to answer.</summary>
@@ -23,7 +26,9 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
 
     private TimeSpan LeaseTime => context.LeaseTime;
 
-    /// <summary>How much longer the lock is surely held. It counts from before the last lease was requested.</summary>
+    /// <summary>
+    /// How much longer the lock is guaranteed to be held. The lease is measured from just before it was requested.
+    /// </summary>
     public TimeSpan TimeLeft => (LeaseTime * TrustedShare) - Stopwatch.GetElapsedTime(_leaseStart);
 
     public static string HolderOf(VersionedValue row) => row.Text.Split(' ', 2)[^1];

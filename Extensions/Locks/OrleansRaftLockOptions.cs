@@ -6,11 +6,13 @@ public sealed class OrleansRaftLockOptions
     /// <summary>Processes with the same instance name share their locks. Default <c>default</c>.</summary>
     public string InstanceName { get; set; } = "default";
 
-    /// <summary>How long a lock outlives a holder that died: 1 s to 1 day. A running holder renews its lock after each
-    /// third of this time. Default 10 s.</summary>
+    /// <summary>
+    /// How long a lock stays held after its holder has died: 1 s to 1 day. A running holder renews its lock three times
+    /// per lease. Default 10 s.
+    /// </summary>
     public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns every problem of these options; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -27,7 +27,7 @@ public sealed class RaftLock : IDistributedLock
         new(TryAcquireAsAsync(ThisProcess, timeout, cancellationToken));
 
     /// <summary>Waits for the lock and acquires it. Dispose the handle to release it.</summary>
-    /// <param name="timeout">How long to wait. The default, null, waits for ever, also through outages.</param>
+    /// <param name="timeout">How long to wait. The default, null, waits for ever, even through outages.</param>
     /// <exception cref="TimeoutException">Others held the lock until the timeout.</exception>
     /// <exception cref="KeyValueException">The store did not answer the last attempt to take it.</exception>
     public async ValueTask<RaftLockHandle> AcquireAsync(

@@ -24,10 +24,15 @@ public sealed class RaftLockProvider : IDistributedLockProvider
         _instance = options.InstanceName;
     }
 
-    /// <summary>Returns the lock with a name, without acquiring it. Any text is a valid name; case matters.</summary>
+    /// <summary>
+    /// Returns the lock with the given name, without acquiring it. Any string is a valid name; names are
+    /// case-sensitive.
+    /// </summary>
     public RaftLock CreateLock(string name) => Create("locks", name);
 
-    /// <summary>Returns the election with a name, without campaigning. A lock of that name is unrelated.</summary>
+    /// <summary>
+    /// Returns the election with the given name, without campaigning. It is independent of any lock with the same name.
+    /// </summary>
     public LeaderElection CreateElection(string name) => new(Create("leaders", name));
 
     IDistributedLock IDistributedLockProvider.CreateLock(string name) => CreateLock(name);

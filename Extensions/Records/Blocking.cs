@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Extensions;
 
 /// <summary>
-/// Serves the synchronous methods of the cache and lock interfaces. The call runs on the thread pool, because it could
-/// never continue on the scheduler of a grain that is blocked.
+/// Runs an asynchronous call for the synchronous methods of the cache and lock interfaces. The call runs on the thread
+/// pool, because it would deadlock on the scheduler of a grain that is blocked waiting for it.
 /// </summary>
 internal static class Blocking
 {

@@ -8,10 +8,15 @@ internal sealed record ChunkSet(Guid Id, int ValueBytes, int ChunkBytes)
 
     public int Count => ((ValueBytes - 1) / ChunkBytes) + 1;
 
-    /// <summary>A row with a time to live. Chunks are written and published only while it exists.</summary>
+    /// <summary>
+    /// The key of the upload's lease, a row with a time to live. Chunks are written and published only while the lease
+    /// exists.
+    /// </summary>
     public byte[] LeaseKey => ProviderKeys.Encode($"{ChunkPrefix}{Id:N}/lease");
 
-    /// <summary>A row that tells the sweep to check whether a record uses these chunks.</summary>
+    /// <summary>
+    /// The key of the marker, a row that tells the periodic sweep to check whether a record uses these chunks.
+    /// </summary>
     public byte[] MarkerKey => ProviderKeys.Encode($"{MarkerPrefix}{Id:N}");
 
     public static ChunkSet Read(BinaryReader reader)

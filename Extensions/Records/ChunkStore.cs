@@ -4,8 +4,9 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>Writes, reads and removes the chunks of large values.</summary>
 /// <remarks>
-/// Invariant: every chunk has a marker, or a record whose next write deletes it. An upload writes its marker and lease
-/// first. Every later step requires the lease, so nothing can arrive after the chunks have been collected.
+/// Invariant: no chunk is leaked. Either it has a marker row, through which the sweep finds it, or it belongs to a
+/// record whose next write deletes it. An upload writes its marker and lease rows first. Every later step requires the
+/// lease to exist, so a delayed write cannot succeed after the sweep has removed the chunks.
 /// </remarks>
 internal sealed class ChunkStore(IKeyValueStore store)
 {
@@ -18,7 +19,9 @@ internal sealed class ChunkStore(IKeyValueStore store)
     private static readonly TimeSpan LeaseTime = TimeSpan.FromMinutes(1);
     private static readonly ReadOnlyMemory<byte> Leased = "1"u8.ToArray();
 
-    /// <summary>Divides a value into chunks, which one transaction must be able to delete.</summary>
+    /// <summary>
+    /// Divides a value into chunks. Refuses a value that needs more chunks than one transaction can delete.
+    /// </summary>
     public static ChunkSet Plan(int valueBytes, StoreLimits limits)
     {
         int chunkBytes = Math.Min(limits.MaxValueBytes, MaxChunkBytes);
@@ -64,7 +67,7 @@ internal sealed class ChunkStore(IKeyValueStore store)
         }
         catch (OutcomeUnknownException)
         {
-            // The record is unchanged, whatever became of this step.
+            // The record is unchanged, whether or not this step was applied.
             throw Interrupted(owner);
         }
     }
@@ -104,7 +107,8 @@ internal sealed class ChunkStore(IKeyValueStore store)
     /// <summary>Removes the chunks of abandoned uploads, and of records that expired or were overwritten.</summary>
     public async Task SweepAsync(CancellationToken token)
     {
-        // A stale scan does not wake an idle group. The two reads that decide are linearizable.
+        // Scan with stale reads, which do not wake an idle group. This is safe because DiscardIfUnusedAsync checks each
+        // marker with two linearizable reads before it deletes anything.
         var stale = new ScanOptions(Consistency: Consistency.Stale);
         InvalidDataException? unreadable = null;
         await foreach (KeyValueEntry marker in store.ScanAsync(KeyRange.Prefix(ChunkSet.MarkerPrefix), stale, token))

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>Builds the keys of providers: printable ASCII, in parts that slashes separate.</summary>
+/// <summary>Builds the store keys that providers use: printable ASCII, in parts separated by slashes.</summary>
 /// <remarks>Invariant: this mapping never changes, because stored rows are found by it.</remarks>
 internal static class ProviderKeys
 {
@@ -19,7 +19,10 @@ internal static class ProviderKeys
     /// <summary>The start of all keys of one provider. It ends with a slash.</summary>
     public static string Prefix(params string[] names) => $"{Root}{string.Join('/', names.Select(Part))}/";
 
-    /// <summary>Escapes any text, and shortens a long one with its hash. Different texts stay different.</summary>
+    /// <summary>
+    /// Escapes a string for use in a key, and uses a hash to shorten a long string. Different strings give different
+    /// results.
+    /// </summary>
     public static string Part(string text)
     {
         string part = text.AsSpan().ContainsAnyExcept(Plain) ? Escape(text) : text;

@@ -3,7 +3,9 @@ namespace Orleans.Raft.Extensions;
 /// <summary>The row under a record's key. It holds the value, names its chunks, or marks it as cleared.</summary>
 internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet? Chunks)
 {
-    /// <summary>The kind, and eight random bytes by which a writer recognizes its own write.</summary>
+    /// <summary>
+    /// The header holds the row's kind and eight random bytes that let a writer recognize its own write.
+    /// </summary>
     public const int HeaderBytes = 9;
 
     private const byte InlineKind = 1;

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 internal sealed record StoredRecord(ReadOnlyMemory<byte>? Value, RecordVersion Version, VersionedValue Head);
 
 /// <summary>The result of a conditional write.</summary>
-/// <param name="Version">The new version; after a conflict, the number of the stored one.</param>
+/// <param name="Version">The new version or, after a conflict, the version number that is currently stored.</param>
 internal readonly record struct RecordWrite(bool Applied, RecordVersion Version);
 
 /// <summary>
@@ -58,8 +58,9 @@ internal sealed class RecordStore(IKeyValueStore store)
         ReplaceHeadAsync(key, delete ? null : RecordHead.Cleared(), chunks: null, expected, token);
 
     /// <summary>
-    /// Writes a record whatever its version. Its chunks keep their marker, so the record may expire or be deleted like
-    /// any row. Do not mix this with <see cref="WriteAsync"/> on one key.
+    /// Writes a record regardless of its version. The marker row of its chunks is kept, so the sweep removes the chunks
+    /// if the record expires or is deleted like an ordinary row. Do not use both this method and
+    /// <see cref="WriteAsync"/> on the same key.
     /// </summary>
     public async Task OverwriteAsync(
         byte[] key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive, CancellationToken token)
@@ -93,7 +94,8 @@ internal sealed class RecordStore(IKeyValueStore store)
         StoreTransaction transaction = store.Transaction().RequireVersion(key, expected.Number);
         if (head is null) transaction.Delete(key);
         else transaction.Put(key, head);
-        // If this finds the chunks of a newer version, the condition fails and they stay.
+        // FindAsync may return the chunks of a newer version. They are not deleted, because the transaction's version
+        // check fails in that case.
         if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(transaction, old);
         if (chunks is not null) ChunkStore.EndLease(transaction, chunks).Delete(chunks.MarkerKey);
 
@@ -115,7 +117,10 @@ internal sealed class RecordStore(IKeyValueStore store)
             : throw ChunkStore.Interrupted(key);
     }
 
-    /// <summary>The version that an unanswered write made; null if its outcome is still unknown.</summary>
+    /// <summary>
+    /// Checks whether a write that got no answer was applied. Returns the resulting version, or null if the outcome is
+    /// still unknown.
+    /// </summary>
     private async Task<long?> FindOwnWriteAsync(byte[] key, byte[]? head, CancellationToken token)
     {
         try
@@ -126,7 +131,8 @@ internal sealed class RecordStore(IKeyValueStore store)
         }
         catch (UnavailableException)
         {
-            // Do not pass this exception on. It means that nothing was changed, but the write may have been applied.
+            // Do not rethrow. UnavailableException would tell the caller that nothing was changed, but the original
+            // write may have been applied.
             return null;
         }
     }

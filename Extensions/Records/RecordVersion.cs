@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>The version of a record. The default value means that the record is missing.</summary>
-/// <param name="HasChunks">Tells the next write to delete chunks. Other writes need not read the old row.</param>
+/// <param name="HasChunks">Whether the next write must delete this version's chunks. If false, that write does not need
+/// to read the old row.</param>
 internal readonly record struct RecordVersion(long Number, bool HasChunks)
 {
     /// <summary>The version as an ETag; null for a missing record.</summary>
