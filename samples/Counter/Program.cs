@@ -24,7 +24,7 @@ public sealed class CounterState
     [Id(1)] public int Minutes { get; set; }
 }
 
-/// <summary>Counts calls, and with a reminder the minutes since the first one.</summary>
+/// <summary>Counts calls, and uses a reminder to count the minutes since the first call.</summary>
 public sealed class CounterGrain([PersistentState("counter")] IPersistentState<CounterState> counter,
     ILocalSiloDetails silo) : Grain, ICounter, IRemindable
 {

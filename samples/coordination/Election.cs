@@ -9,8 +9,11 @@ public sealed class Election(IKeyValueStore store, string name, string candidate
     private long _version; // 0 if the last campaign was lost.
     private long _started;
 
-    /// <summary>Whether this candidate leads. By its own clock, its term ends before another candidate can win. If a
-    /// pause between this check and a write would do harm, write as <see cref="StoreLock.WriteAsync"/> does.</summary>
+    /// <summary>
+    /// Whether this candidate is the leader. The term is measured on the local clock, and ends before another candidate
+    /// can win. If a pause between this check and a write would be harmful, make the write conditional, as
+    /// <see cref="StoreLock.WriteAsync"/> does.
+    /// </summary>
     public bool IsLeader => _version > 0 && TimeProvider.System.GetElapsedTime(_started) < term;
 
     /// <summary>Stands for election, or prolongs the leader's term. Every candidate calls this three times a term.</summary>

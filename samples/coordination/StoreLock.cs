@@ -21,7 +21,8 @@ public sealed class StoreLock(IKeyValueStore store, string name, string owner, T
     }
 
     /// <summary>Extends the lock to a full lifetime from now.</summary>
-    /// <returns>A result whose version is the next token. It is not applied if the lock was lost.</returns>
+    /// <returns>A result whose version is the new fencing token. The renewal is not applied if the lock was
+    /// lost.</returns>
     public Task<WriteResult> RenewAsync(long token) => store.PutAsync(name, owner, ifVersion: token, lifetime);
 
     public Task ReleaseAsync(long token) => store.DeleteAsync(name, ifVersion: token);
