@@ -1,12 +1,12 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Silent replicas that need ticks again from some time on. Any thread may call its members.</summary>
+/// <summary>Tracks when each silent (idle) replica needs ticks again. Thread-safe.</summary>
 internal sealed class Alarms
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<Replica, TimeSpan> _times = [];
 
-    /// <summary>Invariant: no alarm is earlier.</summary>
+    /// <summary>Invariant: no alarm is set for a time earlier than this.</summary>
     private TimeSpan _earliest = TimeSpan.MaxValue;
 
     /// <param name="time">The alarm time on the node's clock, or null to cancel the alarm.</param>

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A node's knowledge of its cluster. It keeps the record of the members durable, and the links to them in line with
-/// that record. The ranges and the node's own removal are kept in memory only. Thread-safe.
+/// A node's knowledge of its cluster. This class stores the list of members durably, and keeps the network links in
+/// sync with that list. The range map, and whether this node was removed, are kept in memory only. Thread-safe.
 /// </summary>
 internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, INetwork network, Lock nodeLock)
 {
@@ -41,7 +41,9 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
     public void BeginRanges(FormationRecord record, int level) =>
         _ranges = new KnownRanges(new RangeMap(record.Groups) { Level = level });
 
-    /// <summary>Takes the record that the node starts with. The caller holds the lock.</summary>
+    /// <summary>
+    /// Sets the node's initial record and creates the links to the members. The caller holds the lock.
+    /// </summary>
     public void Begin(FormationRecord record)
     {
         var directory = new NodeDirectory(record.Members);

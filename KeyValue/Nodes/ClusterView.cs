@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnlyList<ReplicaView>? Replicas = null);
 
-/// <summary>A replica's status, with the range and the leader it believes in.</summary>
+/// <summary>A replica's status, with its view of the group's range and leader.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descriptor, NodeName? Leader);
 
@@ -17,7 +17,7 @@ public sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descripto
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterView
 {
-    /// <summary>A node's own view, read at once.</summary>
+    /// <summary>Captures a node's current view of itself and its replicas.</summary>
     public static NodeView Of(StoreNode node) => new(node.Name, node.GetStatus(),
         [.. node.Replicas.Select(r => new ReplicaView(r.Status, r.Descriptor, r.Leader))]);
 

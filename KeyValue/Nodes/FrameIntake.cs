@@ -15,7 +15,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
 
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Messages to replicas that were removed from here.</summary>
+    /// <summary>The number of messages that arrived for replicas already removed from this node.</summary>
     public long Late => Interlocked.Read(ref _late);
 
     public void Receive(ReadOnlySpan<byte> frame, FormationRecord record)
@@ -64,7 +64,8 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         FrameStatus status = ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message);
         if (status != FrameStatus.Ok || message is null) Refuse($"control frame: {status}");
         else if (FindSender(header, record) is { } sender) control.Take(sender, message);
-        // A dismissal would make an expelled node delete data that no other node may have.
+        // Check for an expelled node first. If it got the usual removal notice, it would delete its data, which may be
+        // the only copy.
         else if (node.Folders.TurnAwayIfExpelled(header.From)) return;
         else if (IsForThis(header, record) && control.FindRemoved(header.From) is { } removed)
             control.TakeFromRemoved(removed, message);
@@ -96,17 +97,17 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         OwnReplica? own = node.FindOwn(address.Group);
         if (own?.Id == address.To)
         {
-            // While a replica is not open, its messages are lost. A failed replica must be told of its removal now,
-            // because it will never open again. Any other replica is told once it is open, because a group that was
-            // split off may still need its log.
+            // Messages to a replica that is not open are dropped. The exception is a removal notice for a failed
+            // replica, which will never open again and so is deleted now. Any other replica must be open before it is
+            // removed, because a group that was split off from it may still need its log.
             if (message is ReplicaRemoved && live is { Status.Role: "failed" }) node.Retire(address.Group, address.To);
         }
         else if (address.To <= node.Storage.FindReplica(address.Group).Removed)
         {
             Interlocked.Increment(ref _late);
         }
-        // A leader's message creates a replica. So does a candidate's, if the leader had no time to create all
-        // replicas. Any other sender has the wrong address.
+        // A message from a leader may create a replica. So may one from a candidate, in case the leader failed before
+        // all replicas existed. Any other message is misaddressed.
         else if (!MakesReplica(address.Group, message) || address.To < own?.Id || WasFormedElsewhere(record, address))
         {
             RefuseAddress(sender, address);
@@ -122,9 +123,9 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         {
             node.Retire(address.Group, own.Id);
         }
-        // A group has only one replica on a node, so the old one was removed and does not know it yet. It may be
-        // deleted only when a member confirms the removal. A member does that in answer to any message from the old
-        // replica, so send one.
+        // A group has only one replica per node, so the old replica was removed and does not know it yet. It may be
+        // deleted only after a member confirms the removal. Members answer any message from a removed replica with that
+        // confirmation, so send a message on the old replica's behalf.
         else
         {
             node.Send(sender, new MessageAddress(address.Group, own.Id, address.From), GroupMembers.MembershipQuestion);

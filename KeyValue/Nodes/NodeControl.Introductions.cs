@@ -2,13 +2,18 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Reaching a controller on a node that joined while this one was away. An introduced node is no member here:
-/// it only gets reports and may answer them.</content>
+/// <content>
+/// Lets this node reach a controller that runs on a node which joined while this node was away. A known member
+/// introduces the new node. Being introduced does not make it a member: this node only sends it reports and accepts its
+/// answers.
+/// </content>
 internal sealed partial class NodeControl
 {
     private volatile IReadOnlyList<FormationNode> _introduced = [];
 
-    /// <summary>Takes the answer to a report from a node that was only introduced; false for anything else.</summary>
+    /// <summary>
+    /// Handles an introduced node's answer to a report. Returns false for any other message or sender.
+    /// </summary>
     public bool TryTakeFromIntroduced(StoreId from, ControlMessage message)
     {
         if (message is not (Orders or Redirect or Introduction)) return false;
@@ -32,7 +37,7 @@ internal sealed partial class NodeControl
         if (MetaTerm is null && from != Name && report.Level >= FeatureLevel.Versions)
         {
             GroupDescriptor meta = KnownMeta;
-            // Every node knows those that formed the cluster.
+            // Introduce only nodes that joined later, since every node knows the cluster's original nodes.
             FormationNode[] joined = [.. _host.Directory.Nodes.Except(Formation.Nodes)
                 .Where(node => meta.Replicas.Any(replica => replica.Node == node.Name))];
             if (joined.Length > 0) Send(from, new Introduction(joined));

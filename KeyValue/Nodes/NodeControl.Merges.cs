@@ -21,7 +21,8 @@ internal sealed partial class NodeControl
     }
 
     /// <summary>
-    /// Passes a chunk of a merge's source to the target's leader on this node, which takes over after the last chunk.
+    /// Passes a chunk of the source group's content to the target group's leader on this node. After the last chunk,
+    /// the target takes over the source's keys.
     /// </summary>
     private async Task AbsorbAsync(NodeName from, MergePart part) => Send(from, await AbsorbAsync(part));
 

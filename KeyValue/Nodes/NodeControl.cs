@@ -101,7 +101,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         GroupReply reply = await Controller.AdministerAsync(decoded);
         if (reply.Status != GroupReplyStatus.Unavailable) return reply;
         if (asked.Leader is not { } leader) return reply;
-        // This node leads the meta group, and becomes the controller once it has read the rows.
+        // If this node leads the meta group, answer Busy: its controller starts once it has read the group's rows.
         return leader == Name
             ? GroupReply.Of(GroupReplyStatus.Busy)
             : GroupReply.Of(GroupReplyStatus.NotLeader, leader);
@@ -227,7 +227,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             if (_host.FindOwn(retire.Group)?.Id != retire.Replica) return "it is not here";
             // A replica that is not open gets the order again once it is.
             if (_host.Find(retire.Group) is not { } told || told.Id != retire.Replica) return "it is not open";
-            told.LeaveFor("the controller says so");
+            told.LeaveFor("the controller ordered its removal");
             return "it goes";
         }
         if (_host.Find(order.Group) is not { StopReason: null, Report: { } report } leader)
@@ -255,7 +255,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
                 SplitAnswer answer = await leader.SplitAsync(key, split.Child, split.RangeVersion);
                 return answer.Reason is { } reason ? $"{answer.Status}: {reason}" : answer.Status.ToString();
             case TransferOrder transfer: return (await leader.TransferLeadershipAsync(transfer.To)).ToString();
-            default: return $"it is for another version than {group}";
+            default: return $"the order does not match the version of {group}";
         }
     }
 
@@ -269,7 +269,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         FormationNode[] members;
         lock (_lock)
         {
-            // Anything missing from a whole map was never durable.
+            // A complete map replaces the local copy. Anything missing from it was never stored durably.
             if (isWhole)
             {
                 _nodes.Clear();
@@ -366,7 +366,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Start(RecordAsync);
     }
 
-    // Under the lock.
+    // The caller holds the lock.
     private bool IsNews(GroupDescriptor meta) => _isInDoubt || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
         || (_members is { } members && !WithoutExpelled(members).SequenceEqual(_host.Directory.Nodes));
 

@@ -8,9 +8,11 @@ namespace Orleans.Raft.KeyValue;
 /// batches: a task that sends frames or begins a flush runs after the turns that are already queued, and includes their
 /// output.
 /// </summary>
-/// <remarks>Tasks may run side by side: a task that arrives when the loop has been busy for a millisecond brings one more
-/// thread. So a heavy load uses all cores, and a long task holds up the others only until the next one arrives, which
-/// is the next tick at the latest.</remarks>
+/// <remarks>
+/// Tasks may run concurrently: if a task arrives when the loop has been busy for a millisecond, the loop adds a thread.
+/// A heavy load therefore uses all cores. A long task delays the queue only until another task arrives, which happens
+/// at the next tick at the latest.
+/// </remarks>
 /// <param name="threads">Supplies the threads.</param>
 /// <param name="maxThreads">How many tasks may run at once.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -18,7 +18,7 @@ internal sealed class OpenReplicas
 
     public int Count => _count;
 
-    /// <summary>All of them, sorted by group.</summary>
+    /// <summary>All open replicas, sorted by group.</summary>
     public Replica[] All => _allCopied ??= [.. _byGroup.Values];
 
     /// <summary>The replicas that need ticks from the node, sorted by group.</summary>
@@ -26,7 +26,7 @@ internal sealed class OpenReplicas
 
     public Replica? Find(GroupId group) => _byGroup.GetValueOrDefault(group);
 
-    /// <summary>Adds a replica in place of any other of its group.</summary>
+    /// <summary>Adds a replica, replacing any other replica of the same group.</summary>
     public void Set(Replica replica)
     {
         Replica? former = Find(replica.Group);

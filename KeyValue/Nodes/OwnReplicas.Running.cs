@@ -29,10 +29,11 @@ internal sealed partial class OwnReplicas
 
     public void SetAlarm(Replica replica, TimeSpan? time) => _alarms.Set(replica, time);
 
-    /// <summary>Called when a replica opens, falls asleep or wakes.</summary>
+    /// <summary>Called when a replica opens, stops needing ticks, or needs them again.</summary>
     public void NoteAsleep(Replica replica)
     {
-        // The opening and the first turn may both call this. With the lock, the host hears the newer state last.
+        // The code that opens a replica can race with the replica's first turn here. The lock ensures that the host's
+        // last notification carries the latest state.
         lock (nodeLock)
         {
             if (replica.Silence.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);

@@ -4,7 +4,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Decides which replicas belong on a node, and which open instance stands for each of them. Thread-safe.
+/// Decides which replicas belong on a node, and tracks the current open instance of each. Thread-safe.
 /// </summary>
 internal sealed partial class OwnReplicas(
     StoreNode node, StoreNodeOptions options, ClusterRecord cluster, Lock nodeLock)
@@ -21,8 +21,8 @@ internal sealed partial class OwnReplicas(
     // The replicas that could not be opened because their data is damaged. Guarded by the lock.
     private readonly Dictionary<GroupId, ReplicaId> _damaged = [];
 
-    // A node that joined creates no replica until it has ruled out the ids that an earlier disk under its name may have
-    // held.
+    // False on a node that joined the cluster, until it has barred the replica ids that an earlier node of the same
+    // name may have used.
     private volatile bool _mayCreate;
 
     // Whether this node, with its current disk, took part in forming the cluster.
@@ -61,8 +61,8 @@ internal sealed partial class OwnReplicas(
     /// </summary>
     public void FindOwnReplicas(FormationRecord record)
     {
-        // A node that replaces a lost one of the same name knows none of its promises, so it must not take its
-        // replicas.
+        // A node that replaces a lost node of the same name does not have that node's votes or log entries, so it must
+        // not take over that node's replicas.
         _wasThere = record.Nodes.Contains(new FormationNode(node.Name, _storage.StoreId));
         _mayCreate = _wasThere || options.Controller is null;
         IEnumerable<GroupDescriptor> formed = options.Controller is null
@@ -92,7 +92,8 @@ internal sealed partial class OwnReplicas(
         {
             if (_own.TryGetValue(group, out OwnReplica? own) && own.Id <= replica) _own.Remove(group);
             live = _open.Find(group);
-            // Under the lock, or a message could find the replica neither present nor removed and create it again.
+            // This must start under the lock. Otherwise an incoming message could find the replica neither present nor
+            // removed, and create it again.
             retiring = _storage.RetireReplicaAsync(group, replica);
         }
         if (live?.Id <= replica) live.Stop("it was removed from its group");
@@ -104,16 +105,17 @@ internal sealed partial class OwnReplicas(
     }
 
     /// <summary>
-    /// Called when a node that joined gets its first whole map after starting. An earlier disk under its name may have
-    /// held replicas, and leaders may still send to them. Creating those again would break the promises that they made.
-    /// So this durably bars every id used so far, except the ones that groups have assigned to this disk.
+    /// Called when a node that joined receives its first complete cluster map after starting. A node of the same name
+    /// may have held replicas on an earlier disk, and leaders may still send to them. Recreating those replicas empty
+    /// would lose their votes and acknowledged entries. So this method durably bars every replica id used so far,
+    /// except the ids that groups have assigned to the current disk.
     /// </summary>
     /// <param name="merged">
-    /// Groups that were merged away. Their leftover replicas may still count on the earlier disk, and a parent's log
-    /// may still name them.
+    /// Groups that were merged into others. Their leftover replicas may still count a replica on the earlier disk as a
+    /// member, and the log of the group that they were split from may still mention them.
     /// </param>
     /// <param name="nextGroup">
-    /// The first unused group number. No group from it on can have been on an earlier disk.
+    /// The first unused group number. No group with this number or a higher one can have been on an earlier disk.
     /// </param>
     /// <exception cref="FencedException">The node stopped meanwhile.</exception>
     public async Task RuleOutEarlierReplicasAsync(
@@ -179,15 +181,15 @@ internal sealed partial class OwnReplicas(
             live = _open.Find(group);
             if (_own.TryGetValue(group, out OwnReplica? own))
             {
-                // Do nothing if a newer replica exists, which a snapshot fills. Also do nothing if this replica has a
-                // state, or will have one once it is open.
+                // Do nothing if the group has a newer replica here, which gets its state from a snapshot. Also do
+                // nothing if this replica already has a state, or will have one once it is open.
                 bool hasState = own.Base is not null || live is { Descriptor.IsUnknown: false };
                 if (own.Id > id || (own.Id == id && hasState && !resets)) return;
             }
             _own[group] = new OwnReplica(group, id, Start: null, start, isBesideLeader);
         }
         // An instance that was opened without this state could only wait for a leader's snapshot.
-        live?.Stop("it begins again, with the state that the split gave it");
+        live?.Stop("it is restarting with the initial state from the split");
         ReplicasLog.Begins(node.Logger, node.Name, group, id, start.Descriptor);
         options.ReplicaWanted?.Invoke(group);
     }
@@ -218,8 +220,10 @@ internal sealed partial class OwnReplicas(
         }
     }
 
-    /// <summary>Keeps a replica closed while its stored state is replaced, and has it opened afterwards. One call at a
-    /// time.</summary>
+    /// <summary>
+    /// Keeps a replica closed while its stored state is replaced, then asks the host to open it. Calls must not
+    /// overlap.
+    /// </summary>
     public async Task RewriteAsync(GroupId group, ReplicaId id, Func<Task> rewrite)
     {
         OwnReplica? own;
@@ -285,11 +289,11 @@ internal sealed partial class OwnReplicas(
             else fenced = replica;
         }
         if (fenced != replica) NoteAsleep(replica);
-        // The host may use the same timer for the next instance, so stopping this one must not pause it.
+        // The host may reuse its tick timer for the next instance, so stopping this one must not pause the timer.
         else replica.Silence.SetTicking = null;
         // Storage has already fenced the losing instance. Stop it too, to end its ticks and answer its waiting callers.
         fenced?.Stop(missedBase
-            ? "it begins anew, with the base that its parent handed over"
+            ? "it is restarting with the initial state from its parent group"
             : "another instance of this replica was opened");
         return !missedBase;
     }

@@ -3,8 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A node's part in a recovery: it surveys its replicas, and carries out one order at a time.
-/// Thread-safe.</summary>
+/// <summary>
+/// A node's part in a recovery: it reports what its replicas hold (a survey), and carries out one order at a time.
+/// Thread-safe.
+/// </summary>
 internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluster, OwnReplicas replicas)
 {
     private readonly Lock _lock = new();
@@ -26,7 +28,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
             Replica? replica = node.Find(group);
             if (replicas.HasFailed(group)) failed.Add(group);
             else if (replica is not null && await ReplicaRemains.ReadAsync(replica) is { } read) remains.AddRange(read);
-            else return survey with { Status = SurveyStatus.Busy, Text = $"{node.Name} opens its replicas" };
+            else return survey with { Status = SurveyStatus.Busy, Text = $"{node.Name} is opening its replicas" };
         }
         // If the groups changed meanwhile, the keys of a newly split-off group would seem to have no copy.
         return groups.SequenceEqual(node.OwnGroups) ? Complete(survey with { Failed = failed }, remains)
@@ -75,7 +77,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
                     "a recovery cannot do. Finish the upgrade on the remaining silos first.")
                 : _failure is { } failure ? (SurveyStatus.Refusing, failure)
                 : stall is not null ? (SurveyStatus.Busy, $"waiting for the storage of {node.Name}")
-                : _isWorking ? (SurveyStatus.Busy, $"{node.Name} writes to its storage")
+                : _isWorking ? (SurveyStatus.Busy, $"{node.Name} is writing to its storage")
                 : (SurveyStatus.Ready, "");
             _failure = null;
             var self = new FormationNode(node.Name, node.Storage.StoreId);
@@ -108,7 +110,9 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         };
     }
 
-    /// <summary>False if the copy has changed since the survey.</summary>
+    /// <summary>
+    /// Restarts a group on this node. Returns false if the copy to start from has changed since the survey.
+    /// </summary>
     private async Task<bool> TryReviveAsync(Revival revival, RecoveryOrder order)
     {
         GroupState? state = revival.Copy is { } copy ? await FindStateAsync(copy)
@@ -129,6 +133,6 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     private static partial void LogExpelled(ILogger logger, NodeName node, NodeName lost, StoreId store);
 
     [LoggerMessage(184, LogLevel.Warning,
-        "{Node}: {Group} is recovered. Writes after version {Kept} may be missing; versions go on above {Next}")]
+        "{Node}: {Group} is recovered. Writes after version {Kept} may be missing; new versions are above {Next}")]
     private static partial void LogRevived(ILogger logger, NodeName node, GroupId group, long kept, long next);
 }

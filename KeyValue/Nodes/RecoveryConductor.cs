@@ -17,7 +17,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
     private readonly Lock _lock = new();
     private readonly Dictionary<ulong, TaskCompletionSource<NodeSurvey?>> _calls = [];
 
-    // A step that took longer than its request could wait. The repeated request gets its answer.
+    // A step that was still running when its request had to be answered. The client's retry gets the result.
     private (RecoverRequest Request, Task<AdministrationAnswer?> Answer, TimeSpan At)? _slow;
 
     /// <summary>A node counts as lost when it, or its storage, has been silent for this long.</summary>
@@ -73,11 +73,11 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         }
         if (WhyNotPlan(surveys) is { } obstacle) return obstacle;
 
-        // An interrupted recovery may have told only some of the nodes whom it expelled.
+        // If an earlier recovery was interrupted, only some nodes may know which nodes it expelled.
         var expelled = surveys.SelectMany(survey => survey.Expelled).ToHashSet();
         surveys.RemoveAll(survey => survey.Status == SurveyStatus.Lost || expelled.Contains(survey.Node));
         if (surveys.TrueForAll(survey => survey.Node.Name != node.Name))
-            return Refused($"{node.Name} is lost itself. Stop it, and repeat this on another node.");
+            return Refused($"{node.Name} is itself lost. Stop it, and repeat this on another node.");
         RecoveryStep step =
             new RecoveryPlanner(new ClusterRemains(surveys), node.Ranges, request, options.Time.GetUtcNow()).Next();
         foreach (RecoveryOrder order in step.Orders)
@@ -106,7 +106,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
         {
             if (survey.Heard.Except(known).ToArray() is [var alive, ..])
                 return Refused($"{alive.Name} is not lost: {survey.Node.Name} hears it, although {node.Name} does " +
-                    $"not. Mend the network, or repeat this on {survey.Node.Name}.");
+                    $"not. Fix the network, or repeat this on {survey.Node.Name}.");
         }
         return null;
     }

@@ -4,8 +4,10 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Keeps a node's disk from filling up: it measures the space, makes room by snapshots, and tells all nodes
-/// when their leaders must refuse writes. Thread-safe.</summary>
+/// <summary>
+/// Keeps a node's disk from filling up. It measures the free space, starts snapshots so that the log can shrink, and
+/// tells all nodes when their leaders must refuse writes. Thread-safe.
+/// </summary>
 internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions options)
 {
     /// <summary>
@@ -22,7 +24,7 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
     private volatile SpaceState _state;
     private TimeSpan _toldAt;
 
-    // Invariant: only the one measurement that is under way changes the other fields below.
+    // Invariant: at most one measurement runs at a time, and only that measurement changes the next three fields.
     private bool _isMeasuring;
     private TimeSpan _measureAt;
     private TimeSpan _shrinksUntil;
@@ -35,7 +37,9 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
 
     public bool SchedulesSnapshots => _budget is { IsTight: true };
 
-    /// <summary>For the status; null unless writes fail because of this node.</summary>
+    /// <summary>
+    /// The problem to show in the node's status; null unless writes fail because this node's disk is nearly full.
+    /// </summary>
     public string? Problem => _state == SpaceState.Full && _budget is { } budget
         ? $"its disk is nearly full, so writes are refused: {budget.FreeBytes >> 20} MiB are free and it needs " +
             $"{(budget.ReserveBytes >> 20) + 1} MiB; delete keys or add space"
@@ -89,7 +93,10 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
         else Change(now < _shrinksUntil ? SpaceState.Shrinking : SpaceState.Full);
     }
 
-    /// <summary>Starts the snapshot that makes the most room, unless one is under way. False if none helps.</summary>
+    /// <summary>
+    /// Starts the snapshot that frees the most space, unless a snapshot is already running. Returns false if no
+    /// snapshot would help.
+    /// </summary>
     private static async Task<bool> ShrinkAsync(Replica[] replicas, ReplicaSpace[] uses, SpaceBudget budget)
     {
         if (replicas.Any(replica => replica.Snapshots.Taking.IsUnderWay)) return true;
@@ -126,7 +133,7 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
     [LoggerMessage(180, LogLevel.Warning, "{Node}: {Problem}")]
     private static partial void LogFull(ILogger logger, NodeName node, string problem);
 
-    [LoggerMessage(181, LogLevel.Warning, "{Node}: its disk takes writes again")]
+    [LoggerMessage(181, LogLevel.Warning, "{Node}: its disk has room for writes again")]
     private static partial void LogRoom(ILogger logger, NodeName node);
 
     [LoggerMessage(182, LogLevel.Warning, "{Node}: cannot refuse writes before its disk is full: {Why}")]

@@ -13,8 +13,8 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class StoreClock : TimeProvider
 {
-    // CLOCK_BOOTTIME of Linux and CLOCK_MONOTONIC_RAW of macOS. The system's own provider reads CLOCK_MONOTONIC and
-    // CLOCK_UPTIME_RAW there.
+    // The ids of CLOCK_BOOTTIME on Linux and CLOCK_MONOTONIC_RAW on macOS. TimeProvider.System reads CLOCK_MONOTONIC
+    // and CLOCK_UPTIME_RAW instead.
     private const int LinuxClock = 7;
     private const int MacClock = 4;
 
@@ -41,7 +41,7 @@ public sealed partial class StoreClock : TimeProvider
     private static long ReadUnixClock()
     {
         if (clock_gettime(OperatingSystem.IsMacOS() ? MacClock : LinuxClock, out UnixTime time) != 0)
-            throw new PlatformNotSupportedException("This system has no clock that goes on while it sleeps "
+            throw new PlatformNotSupportedException("This system has no clock that keeps running during sleep "
                 + "(CLOCK_BOOTTIME, which Linux has since 2.6.39), and without one no lease is safe.");
         return (time.Seconds * 1_000_000_000L) + time.Nanoseconds;
     }

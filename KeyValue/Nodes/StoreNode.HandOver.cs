@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// A node that is about to stop hands over what it leads, so that nobody has to wait for an election.
+/// A node that is about to stop transfers the leadership of its groups, so that clients need not wait for an election.
 /// </content>
 public sealed partial class StoreNode
 {
@@ -15,9 +15,12 @@ public sealed partial class StoreNode
     /// the node stops, because a follower may fall behind or leave, and other nodes may hand groups to this one.
     /// </summary>
     /// <param name="leaves">
-    /// Whether another node is also about to stop and so must not lead. Null if no other node is stopping.
+    /// Tells whether a given node is also about to stop and so must not become leader. Null if no other node is
+    /// stopping.
     /// </param>
-    /// <returns>How many groups this node still leads that a live, staying node could take.</returns>
+    /// <returns>
+    /// The number of groups that this node still leads and could hand to a node that is alive and not stopping.
+    /// </returns>
     public int HandOver(Func<NodeName, bool>? leaves = null)
     {
         int left = 0;
@@ -49,7 +52,7 @@ public sealed partial class StoreNode
         return heir;
     }
 
-    /// <summary>Whether a replica is a voter on another node that is alive and stays.</summary>
+    /// <summary>Whether a replica is a voter on another node that is alive and not about to stop.</summary>
     private bool MayLead(ReplicaPlacement place, Func<NodeName, bool>? leaves) => !place.Id.IsNone && place.Node != Name
         && place.Role is ReplicaRole.Voter or ReplicaRole.Incoming
         && !Liveness.IsSuspected(place.Node) && leaves?.Invoke(place.Node) != true;

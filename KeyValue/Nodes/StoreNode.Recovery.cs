@@ -10,7 +10,9 @@ public sealed partial class StoreNode
 
     internal RecoveryConductor Recovery { get; }
 
-    /// <summary>The request for <see cref="RecoverAsync"/> in a batch; null if the batch is anything else.</summary>
+    /// <summary>
+    /// Extracts the request for <see cref="RecoverAsync"/> from a batch; null if the batch holds anything else.
+    /// </summary>
     public static RecoverRequest? FindRecoverRequest(in GroupRequest request) => request.Kind == RequestKind.Administer
         && AdministrationCodec.TryDecodeRequest(request.Batch.Span, out AdministrationRequest decoded)
             ? decoded as RecoverRequest : null;

@@ -16,17 +16,19 @@ public sealed partial class StoreNode
     /// <summary>The open replicas, including those that have stopped.</summary>
     public IReadOnlyList<Replica> Replicas => _replicas.Open;
 
-    /// <summary>Messages that were dropped because they were for replicas that were removed from here.</summary>
+    /// <summary>The number of messages dropped because their replica had been removed from this node.</summary>
     public long LateMessages => _intake.Late;
 
     /// <summary>Opens this node's replica of a group. An instance opened before is fenced and can do nothing any
     /// more.</summary>
-    /// <param name="scheduler">Where its turns run.</param>
+    /// <param name="scheduler">The scheduler for the replica's turns.</param>
     /// <exception cref="ReplicaRefusedException">The group has no replica on this node, or not any more.</exception>
     public Task<Replica> OpenReplicaAsync(GroupId group, TaskScheduler scheduler) =>
         OpenReplicaAsync(group, scheduler, setTicking: null);
 
-    /// <summary>Opens a replica that the host ticks by <see cref="Replica.Tick"/>; this node then does not.</summary>
+    /// <summary>
+    /// Opens a replica that the host, rather than this node, ticks by calling <see cref="Replica.Tick"/>.
+    /// </summary>
     /// <param name="scheduler">The scheduler for the replica's turns.</param>
     /// <param name="setTicking">
     /// Called with true when the replica starts to need ticks, and with false when it no longer does. It runs on the
@@ -65,7 +67,7 @@ public sealed partial class StoreNode
             }
             catch (ReplicaRefusedException) when (FindOwn(group)?.Id != own.Id)
             {
-                // A later replica of the group may have come in its place.
+                // Try again, because a newer replica of the group may have replaced the removed one.
             }
         }
         return null;
@@ -131,7 +133,7 @@ internal static partial class ReplicasLog
     public static partial void NotRetired(ILogger logger, Exception failure, NodeName node, GroupId group,
         ReplicaId replica, string reason);
 
-    [LoggerMessage(48, LogLevel.Information, "{Node}: {Group} {Replica} begins by a split: {Descriptor}")]
+    [LoggerMessage(48, LogLevel.Information, "{Node}: {Group} {Replica} was created by a split: {Descriptor}")]
     public static partial void Begins(ILogger logger, NodeName node, GroupId group, ReplicaId replica,
         GroupDescriptor descriptor);
 }

@@ -7,8 +7,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// One node of the store: its storage, its place in the cluster, its links to the others, and the replicas opened on
-/// it. Hosts feed it frames and time. Any thread may call its members.
+/// One node of the store: its storage, its cluster membership, its links to other nodes, and its open replicas. The
+/// host passes it incoming frames and ticks it regularly. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class StoreNode : IAsyncDisposable
@@ -74,7 +74,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public NodeDirectory Directory => _cluster.Directory;
 
     /// <summary>
-    /// Nodes that have asked to join, each with the store that it named last. They wait to be admitted by
+    /// Nodes that have asked to join, each with the store id from its latest request. They wait to be admitted by
     /// <see cref="SetNodesAsync"/>.
     /// </summary>
     public IReadOnlyList<FormationNode> Joining => _formation.Joining;
@@ -88,7 +88,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// </summary>
     public long RefusedMessages => _intake.Refused + Replicas.Sum(r => r.RefusedMessages);
 
-    /// <summary>Messages its replicas sent to other nodes so far.</summary>
+    /// <summary>The number of messages that this node's replicas have sent to other nodes.</summary>
     public long SentMessages => _cluster.Links?.Appended ?? 0;
 
     /// <summary>Counts the work of this node's replicas.</summary>
@@ -96,7 +96,7 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     internal INetwork Network => _cluster.Network;
 
-    /// <summary>Keeps older copies of nodes' folders out of the cluster.</summary>
+    /// <summary>Keeps a node out of the cluster if it runs on an outdated copy of its data directory.</summary>
     internal FolderGuard Folders { get; }
 
     /// <summary>Which other nodes are alive.</summary>
@@ -124,13 +124,15 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     internal TimeSpan Now => _options.Time.GetElapsedTime(_startTimestamp);
 
-    /// <summary>Opens the node's storage and begins to join its cluster. Frames and ticks must flow before
-    /// <see cref="Formed"/> completes.</summary>
+    /// <summary>
+    /// Opens the node's storage and starts joining the cluster. <see cref="Formed"/> can complete only if the host is
+    /// already delivering frames and ticks.
+    /// </summary>
     /// <param name="open">Opens the storage, which belongs to the node from then on; see
     /// <see cref="NodeStorage.OpenOwnedAsync"/>.</param>
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem. Nothing was
     /// opened.</exception>
-    /// <exception cref="FormationException">The storage is another node's or cluster's.</exception>
+    /// <exception cref="FormationException">The storage belongs to another node or another cluster.</exception>
     public static async Task<StoreNode> StartAsync(StoreNodeOptions options,
         Func<StorageContext, Task<INodeStorage>> open, INetwork network)
     {
@@ -241,8 +243,10 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>Completes when <see cref="Ranges"/> is no longer <paramref name="seen"/>.</summary>
     public Task WaitForRangesAsync(RangeMap seen) => _cluster.Ranges.WaitForChangeAsync(seen);
 
-    /// <summary>Reports to the controller sooner than usual. A host that waits for the cluster's level calls
-    /// it.</summary>
+    /// <summary>
+    /// Reports to the controller sooner than usual. A host calls this while it waits to learn the cluster's feature
+    /// level.
+    /// </summary>
     public void ReportSoon() => NoteGroupChanged();
 
     public NodeStatus GetStatus()
@@ -265,8 +269,9 @@ public sealed partial class StoreNode : IAsyncDisposable
         };
     }
 
-    /// <summary>Says for how long the disk or the database has not answered; null while that is within the
-    /// limit.</summary>
+    /// <summary>
+    /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
+    /// </summary>
     public string? DescribeStall()
     {
         TimeSpan stall = Storage.StalledFor;
@@ -289,7 +294,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _metrics?.Dispose();
-        StopReplicas("its node stops");
+        StopReplicas("its node is stopping");
         await Storage.DisposeAsync();
     }
 
@@ -314,7 +319,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     internal StoreLimits LimitsOf(GroupId group) => group == GroupId.Meta ? MetaGroup.Limits : Formation.Limits;
 
     /// <summary>
-    /// Serves an administrator if this node controls the cluster. Otherwise the reply names the node to ask.
+    /// Serves an administrator's request if this node is the controller. Otherwise the reply names the node to ask.
     /// </summary>
     internal Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request) => _control is { } control
         ? control.AdministerAsync(asked, request)
@@ -325,7 +330,11 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     internal ulong NextRandom() => _random.Next();
 
-    /// <summary>See <see cref="ReturningNodes"/>. Without a controller nobody replaces a node.</summary>
+    /// <summary>
+    /// Whether a known node that returns with a different disk was replaced by an administrator; null if that is not
+    /// known yet. See <see cref="ReturningNodes"/>. Always false without a controller, since nodes cannot be replaced
+    /// then.
+    /// </summary>
     private bool? WasReplaced(FormationNode returning) =>
         _options.Controller is null ? false : _control?.Returning.WasReplaced(returning, Now);
 
@@ -335,8 +344,8 @@ public sealed partial class StoreNode : IAsyncDisposable
         await Folders.BeginAsync(record, isNewFolder);
         lock (_lock)
         {
-            // Without a controller, the nodes' levels are not collected. One program has then set up all nodes, so this
-            // node's level applies.
+            // Only a controller collects the nodes' feature levels. Without a controller, the same program has set up
+            // all nodes, so this node's level is also the cluster's.
             int level = _options.Controller is null ? _options.KnownLevel : -1;
             _cluster.BeginRanges(record, level);
             _replicas.FindOwnReplicas(record);

@@ -9,8 +9,10 @@ public sealed record StoreNodeOptions
 {
     public required NodeName Name { get; init; }
 
-    /// <summary>All nodes the cluster forms with, this one among them unless it <see cref="Joins"/>; the same on every
-    /// node.</summary>
+    /// <summary>
+    /// The nodes that form the cluster. The list must be the same on every node, and includes this node unless
+    /// <see cref="Joins"/> is set.
+    /// </summary>
     public required IReadOnlyList<NodeName> Nodes { get; init; }
 
     /// <summary>
@@ -81,7 +83,7 @@ public sealed record StoreNodeOptions
         init => field = StoreClock.InPlaceOf(value);
     }
 
-    /// <summary>Where the log's and the node's own asynchronous work runs.</summary>
+    /// <summary>The scheduler for the asynchronous work of the node and its log.</summary>
     public required TaskScheduler Scheduler { get; init; }
 
     /// <summary>
@@ -100,13 +102,15 @@ public sealed record StoreNodeOptions
     /// programs.</summary>
     internal int KnownLevel { get; init; } = FeatureLevel.Highest.Number;
 
-    /// <summary>Says whether a process of version 0.1.0 runs that could take over this node's storage. The cluster does
-    /// not begin to use newer commands meanwhile. Null if there can be no such process.</summary>
+    /// <summary>
+    /// Tells whether a running process of version 0.1.0 could take over this node's storage. While that is the case,
+    /// the cluster does not start using newer commands. Null if there can be no such process.
+    /// </summary>
     public Func<bool>? HasOlderHosts { get; init; }
 
     /// <summary>
-    /// Says how many nodes keep their data on this node's disk, each of which needs a reserve. Null if this node has
-    /// the disk to itself.
+    /// Returns how many nodes keep their data on this node's disk. Each of them needs its own reserve of free space.
+    /// Null if this node has the disk to itself.
     /// </summary>
     public Func<int>? NodesOnDisk { get; init; }
 
@@ -114,13 +118,13 @@ public sealed record StoreNodeOptions
     public const int DefaultLogSegmentBytes = 32 << 20;
     public const int MaxGroups = PlacementOptions.MaxGroups;
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();
         if (string.IsNullOrWhiteSpace(Name.Value)) problems.Add("Name is empty; give the node a name.");
         if (Joins && Nodes.Contains(Name))
-            problems.Add($"Nodes ({string.Join(",", Nodes)}) must not contain Name ({Name}): it joins them.");
+            problems.Add($"Nodes ({string.Join(",", Nodes)}) must not contain Name ({Name}) when Joins is set.");
         if (!Joins && !Nodes.Contains(Name))
             problems.Add($"Nodes ({string.Join(",", Nodes)}) must contain Name ({Name}).");
         if (Nodes.Distinct().Count() != Nodes.Count)

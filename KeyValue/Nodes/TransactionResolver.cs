@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Ends transactions over several groups in place of a client that died or is too slow. It tries each step once. A
-/// transaction that remains unfinished stays overdue and is passed here again. Any thread may call it.
+/// Finishes multi-group transactions on behalf of a client that died or is too slow. Each step is tried once. A
+/// transaction that remains unfinished stays overdue and is passed here again. Thread-safe.
 /// </summary>
 internal sealed class TransactionResolver(StoreNode host, IControlNode node, TimeProvider time)
 {
