@@ -44,7 +44,7 @@ public sealed record ModelNode(
     }
 }
 
-/// <summary>A group, as its leader reported it last.</summary>
+/// <summary>A group, as last reported by its leader.</summary>
 /// <param name="Leader">Null while no leader reports. The group cannot be changed then.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
@@ -82,6 +82,6 @@ public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
 
 /// <summary>A move of a replica, which is stored durably until it is finished.</summary>
 /// <param name="From">The node that loses its replica; null if the group just gains one.</param>
-/// <param name="IsAsked">An administrator asked for it.</param>
+/// <param name="IsAsked">Whether an administrator requested the move.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlannedMove(NodeName? From, NodeName To, bool IsAsked, string Reason);

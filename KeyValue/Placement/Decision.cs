@@ -50,14 +50,14 @@ public sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion, R
     public override string What => $"remove {Replica}";
 }
 
-/// <summary>The replica on a node should lead.</summary>
+/// <summary>Transfers a group's leadership to its replica on the given node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransferDecision(GroupId Group, NodeName To, string Reason) : Decision(Group, Reason)
 {
     public override string What => $"let the replica on {To} lead";
 }
 
-/// <summary>A group is divided.</summary>
+/// <summary>Splits a group in two.</summary>
 /// <param name="Key">The split key, or null to split the group into halves of equal size.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Key, string Reason)

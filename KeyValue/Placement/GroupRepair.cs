@@ -11,13 +11,13 @@ internal sealed class GroupRepair(PlacementRound round)
     private bool _needsMove;
 
     /// <summary>
-    /// Makes the repair decisions. Returns whether any group gets, or waits for, a replica that it needs.
+    /// Makes the repair decisions. Returns true if any group is getting a replica that it needs, or is waiting for one.
     /// </summary>
     public bool Run()
     {
         foreach (ModelGroup group in round.Groups)
         {
-            // Without a leader nobody can act. A joint configuration or a merge must end first.
+            // Skip a group that has no leader to carry out orders, or must first finish a membership change or merge.
             if (group.Leader is null || PlacementRound.IsJoint(group) || group.IsMerging) continue;
             if (EndMove(group)) continue;
             if (FinishLearner(group)) continue;
@@ -92,7 +92,7 @@ internal sealed class GroupRepair(PlacementRound round)
         if (!round.HasMajority(group, after)) return;
         if (leaving is { } leader && leader.Node == group.Leader)
         {
-            // A leader may remove itself, but then its group waits for an election.
+            // Transfer leadership first. A leader can remove itself, but its group would then wait for an election.
             RoundNode? heir = Heir(group, leader.Node);
             if (heir is not null)
             {
@@ -129,7 +129,8 @@ internal sealed class GroupRepair(PlacementRound round)
     }
 
     /// <summary>
-    /// False if no node can take the replica. If too many moves are under way, the group waits and the result is true.
+    /// Starts a move. Returns false if no node can take the replica. If too many moves are under way, the move is
+    /// postponed and the result is still true.
     /// </summary>
     private bool StartMove(ModelGroup group, NodeName? from, string reason)
     {
@@ -146,8 +147,8 @@ internal sealed class GroupRepair(PlacementRound round)
     }
 
     /// <summary>
-    /// Removes a lost replica when no other node can replace it. It would still count towards the size of a majority,
-    /// and keep a new node of the same name from joining.
+    /// Removes a lost replica when no other node can replace it. Left in place, the replica would still count towards
+    /// the size of a majority, and would keep a new node of the same name from joining.
     /// </summary>
     private void RemoveLost(ModelGroup group, ReplicaPlacement[] voters, ReplicaPlacement lost)
     {

@@ -24,14 +24,16 @@ public static class PlacementController
         bool needsRepair = repair.Run();
         new SizeSplits(round).Run();
         if (model.IsBalanceOn && !needsRepair) new SmallMerges(round).Run();
-        // Evening out while replicas are being replaced would move some of them twice.
+        // Balancing while replicas are being replaced would move some of them twice.
         if (model.IsBalanceOn && !needsRepair) new ReplicaBalance(round).Run();
         if (model.IsBalanceOn) new LeaderBalance(round).Run();
         return round.Decisions;
     }
 
-    /// <summary>The node on which one more replica of a group would be best, in place of the one on
-    /// <paramref name="from"/>; null if there is none.</summary>
+    /// <summary>
+    /// The best node for a new replica of the group, replacing the replica on <paramref name="from"/>; null if no node
+    /// is suitable.
+    /// </summary>
     public static NodeName? FindPlace(ClusterModel model, PlacementOptions options, GroupId group, NodeName? from)
     {
         var round = new PlacementRound(model, options);

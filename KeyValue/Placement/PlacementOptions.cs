@@ -3,7 +3,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The controller's goals, and its limits on simultaneous changes.</summary>
 public sealed record PlacementOptions
 {
-    /// <summary>The most groups that a cluster has.</summary>
+    /// <summary>The maximum number of groups in a cluster.</summary>
     internal const int MaxGroups = 8192;
 
     /// <summary>
@@ -35,10 +35,10 @@ public sealed record PlacementOptions
     /// </summary>
     public int MaxMovesPerNode { get; init; } = 2;
 
-    /// <summary>Leaders handed over in one round. Default 8.</summary>
+    /// <summary>The maximum number of leadership transfers in one round of decisions. Default 8.</summary>
     public int MaxTransfers { get; init; } = 8;
 
-    /// <summary>A group with more bytes of keys and values is split. Default 64 MiB.</summary>
+    /// <summary>A group is split when its keys and values exceed this many bytes. Default 64 MiB.</summary>
     public long SplitBytes { get; init; } = 64 << 20;
 
     /// <summary>
@@ -49,9 +49,9 @@ public sealed record PlacementOptions
     public double SplitOperationsPerSecond { get; init; } = 100_000;
 
     /// <summary>
-    /// Two neighbouring groups are merged if together they have fewer bytes of keys and values, and the smaller is
-    /// within the size limit of a merge. At most half of <see cref="SplitBytes"/>. Default 0: groups are merged only on
-    /// request.
+    /// Two neighbouring groups are merged if their keys and values total fewer bytes than this, and the smaller group
+    /// is within the size limit of a merge. At most half of <see cref="SplitBytes"/>. Default 0: groups are merged only
+    /// on request.
     /// </summary>
     public long MergeBytes { get; init; }
 
@@ -64,7 +64,7 @@ public sealed record PlacementOptions
     /// <summary>A difference between nodes of up to this many bytes never causes a move. Default 1 MiB.</summary>
     public long ImbalanceBytesTolerated { get; init; } = 1 << 20;
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -95,8 +95,10 @@ internal sealed class PlacementRound
     public bool HasMajority(ModelGroup group, IReadOnlyList<ReplicaPlacement> voters) =>
         2 * voters.Count(voter => IsAlive(group, voter)) > voters.Count;
 
-    /// <summary>How many zones its voters are in, with <paramref name="to"/> in place of
-    /// <paramref name="from"/>.</summary>
+    /// <summary>
+    /// The number of zones that the group's voters would cover after a move from <paramref name="from"/> to
+    /// <paramref name="to"/>.
+    /// </summary>
     public int ZonesWith(ModelGroup group, NodeName? from, NodeName? to)
     {
         // This runs for every group and pair of nodes, so it avoids allocations.
@@ -118,7 +120,7 @@ internal sealed class PlacementRound
             replica.Role is ReplicaRole.Voter or ReplicaRole.Incoming && replica.Node != except;
     }
 
-    /// <summary>The best node for one more replica, whether it has room for a move now or not.</summary>
+    /// <summary>The best node for a new replica of the group, even if a move to that node cannot start yet.</summary>
     public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets
         .Where(node => !node.IsFull && !HasMemberOn(group, node.Name))
         .OrderBy(node => node.Name == group.GaveUpOn)
@@ -126,7 +128,9 @@ internal sealed class PlacementRound
         .ThenBy(node => node.Replicas).ThenBy(node => node.Bytes).ThenBy(node => node.Name)
         .FirstOrDefault();
 
-    /// <summary>Whether one more replica may be on the move to this node.</summary>
+    /// <summary>
+    /// Whether a move to the given node can start now: its disk is not full, and no limit on moves is reached.
+    /// </summary>
     public bool HasRoom(ModelGroup group, RoundNode to) =>
         HasFreeMove && !to.IsFull && to.Moves < Options.MaxMovesPerNode
         && (group.Leader is not { } leader || Node(leader).Moves < Options.MaxMovesPerNode);

@@ -8,7 +8,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class ReplicaBalance
 {
-    // A move must close at least a quarter of the difference in bytes. Each moved byte closes it by two.
+    // A move must reduce the difference between two nodes' bytes by at least a quarter. Each byte moved reduces the
+    // difference by two, so the replica's size must be at least an eighth of the difference.
     private const double WorthwhileShare = 0.125;
 
     private readonly PlacementRound _round;
@@ -157,7 +158,7 @@ internal sealed class ReplicaBalance
         return true;
     }
 
-    /// <summary>Whether both moves of a swap can start now. One alone would be undone again.</summary>
+    /// <summary>Whether both moves of a swap can start now. If only one started, a later round would undo it.</summary>
     private bool HasRoomForBoth(ModelGroup large, ModelGroup small, RoundNode from, RoundNode to)
     {
         PlacementOptions options = _round.Options;
