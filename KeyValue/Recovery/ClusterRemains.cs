@@ -9,8 +9,8 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class ClusterRemains
 {
     /// <summary>
-    /// A recovery raises counters by this much. No copy can have missed that many elections, splits, merges or
-    /// membership changes.
+    /// A recovery raises terms and other counters by this much, to get past the lost values. No copy can have missed
+    /// that many elections, splits, merges or membership changes.
     /// </summary>
     public const ulong CounterJump = 1_000_000;
 
@@ -57,10 +57,10 @@ internal sealed class ClusterRemains
     /// </summary>
     public RangeMap Owners { get; }
 
-    /// <summary>The nodes that an earlier recovery, perhaps an unfinished one, has given up.</summary>
+    /// <summary>The nodes expelled by an earlier recovery, even if that recovery did not finish.</summary>
     public IEnumerable<FormationNode> Expelled => Surveys.SelectMany(survey => survey.Expelled).Distinct();
 
-    /// <summary>The members that gave no survey and are not expelled yet.</summary>
+    /// <summary>The members that did not answer the survey and are not expelled yet.</summary>
     public IEnumerable<FormationNode> Missing => Surveys.SelectMany(survey => survey.Members)
         .Concat(Meta.Nodes.Values.Where(row => row.Intent != NodeIntent.Removed)
             .Select(row => new FormationNode(row.Name, row.Store)))
@@ -81,8 +81,10 @@ internal sealed class ClusterRemains
     /// <summary>Whether a group still has a majority.</summary>
     public bool IsAlive(GroupId group) => _alive.Contains(group);
 
-    /// <summary>Whether a group is frozen for a merge that cannot be called off, because the target may have served
-    /// its keys since.</summary>
+    /// <summary>
+    /// Whether a group is frozen for a merge that cannot be cancelled, because the merge's target may already have
+    /// served the group's keys.
+    /// </summary>
     public bool IsStranded(GroupCopy source) => source.Merges.Frozen != default
         && (!IsAlive(source.MergePartner) || Meta.Merged.ContainsKey(source.Group)
             || (_best[source.MergePartner].Merges is { HasTaken: true } target && target.Last == source.Merges.Frozen));
@@ -92,7 +94,7 @@ internal sealed class ClusterRemains
 
     private bool HasMajority(GroupDescriptor group)
     {
-        // If all the group's nodes work, a missing replica is not lost; it has only not appeared yet.
+        // If all the group's nodes work, a missing replica is not lost; it just has not been created yet.
         if (group.Replicas.All(replica => Surveys.Any(survey =>
             survey.Node.Name == replica.Node && !survey.Failed.Contains(group.Group)))) return true;
         return HasMajorityWith(ReplicaRole.Incoming) && HasMajorityWith(ReplicaRole.Outgoing);
@@ -107,7 +109,8 @@ internal sealed class ClusterRemains
 
     private RangeMap FindOwners()
     {
-        // A group that serves keeps its keys, whatever an uncommitted entry of another copy says.
+        // This bit ranks a group that is still serving above all other copies. The group then keeps its keys even if an
+        // uncommitted entry in another copy claims them.
         const ulong Serves = 1UL << 63;
         var owners = new RangeMap([GroupDescriptor.Unknown(GroupId.Meta)]);
         foreach (GroupCopy copy in _best.Values.Where(copy => copy.Group != GroupId.Meta))

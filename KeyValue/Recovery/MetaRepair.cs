@@ -56,15 +56,16 @@ internal sealed class MetaRepair
     }
 
     /// <summary>
-    /// Finds the replacement of a group that owns no keys; null if that group cannot safely be ended.
+    /// For a group that no longer owns any keys, finds the group to record as its successor. Null if the old group
+    /// cannot safely be deleted.
     /// </summary>
     private GroupId? FindHeir(GroupId group)
     {
         GroupCopy? copy = _remains.Best.GetValueOrDefault(group);
         if ((copy?.Descriptor ?? Meta.Groups.GetValueOrDefault(group)) is not { } range)
         {
-            // Only empty replicas of the group are left. They come from a lost split or an interrupted revival, unless
-            // a working controller has just ordered the split.
+            // Only empty replicas of the group exist. They are left over from a lost split or an interrupted recovery,
+            // unless a working controller has just ordered the split that creates the group.
             bool isLeftOver = !IsMetaAlive || group.Value >= Meta.NextGroup + (ClusterRemains.GroupJump / 2)
                 || (group.Value < Meta.NextGroup && !Meta.Splits.ContainsKey(group));
             return isLeftOver ? _remains.Owners.Groups[0].Group : null;
@@ -90,8 +91,8 @@ internal sealed class MetaRepair
     }
 
     /// <summary>
-    /// Repairs a copy of the meta group that may have missed joins, splits and merge steps. The leaders' reports supply
-    /// the rest.
+    /// Repairs a copy of the meta group that may have missed node joins, splits and merge steps. The controller learns
+    /// everything else from the leaders' reports.
     /// </summary>
     private void MakeUpForLostRows()
     {

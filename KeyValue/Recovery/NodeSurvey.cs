@@ -13,13 +13,17 @@ internal enum SurveyStatus
     /// <summary>The recovery cannot go on until an administrator has done something.</summary>
     Refusing,
 
-    /// <summary>Its process runs, but its storage is gone.</summary>
+    /// <summary>The node's process is running, but its storage is gone.</summary>
     Lost,
 }
 
-/// <summary>A node's report, for a recovery, of its replicas and its knowledge of the cluster.</summary>
-/// <param name="Text">Why it is not ready.</param>
-/// <param name="Round">Changes with every order that the node takes, and with every start.</param>
+/// <summary>
+/// The report that a node supplies for a recovery: what its replicas hold, and what it knows about the cluster.
+/// </summary>
+/// <param name="Text">Why the node is not ready.</param>
+/// <param name="Round">
+/// A number that changes whenever the node accepts an order or restarts, so that it can detect stale orders.
+/// </param>
 internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, string Text, ulong Round)
 {
     public IReadOnlyList<GroupCopy> Copies { get; init; } = [];
@@ -29,12 +33,12 @@ internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, strin
 
     public IReadOnlyList<FormationNode> Members { get; init; } = [];
 
-    /// <summary>The members from which frames arrive.</summary>
+    /// <summary>The members that this node currently hears from.</summary>
     public IReadOnlyList<FormationNode> Heard { get; init; } = [];
 
     public IReadOnlyList<FormationNode> Expelled { get; init; } = [];
 
-    /// <summary>The rows of its copy of the meta group.</summary>
+    /// <summary>The rows in this node's copy of the meta group.</summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
 
     /// <summary>The highest term, epoch, replica id, or version of a descriptor that the node has seen.</summary>
@@ -63,10 +67,12 @@ internal sealed record GroupCopy(
 
     public MergeMarks Merges { get; init; }
 
-    /// <summary>The other group of its unfinished merge.</summary>
+    /// <summary>The other group in this group's unfinished merge.</summary>
     public GroupId MergePartner { get; init; }
 
-    /// <summary>Whether its first state is only in the log of the group that it was split from.</summary>
+    /// <summary>
+    /// Whether this group's initial state exists only in the log of the group that it was split from.
+    /// </summary>
     public bool NeedsParent { get; init; }
 
     public bool Leads { get; init; }

@@ -3,14 +3,16 @@ using System.Text.Json.Serialization;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The bodies of a <see cref="RecoveryMessage"/>. They are rare, so JSON is fast enough.</summary>
+/// <summary>
+/// Serializes the body of a <see cref="RecoveryMessage"/>. These messages are rare, so JSON is fast enough.
+/// </summary>
 [JsonSerializable(typeof(NodeSurvey))]
 [JsonSerializable(typeof(RecoveryOrder))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, IgnoreReadOnlyProperties = true,
     RespectNullableAnnotations = true, Converters = [typeof(DescriptorConverter)])]
 internal sealed partial class RecoveryJson : JsonSerializerContext;
 
-/// <summary>Keeps a descriptor in its own format.</summary>
+/// <summary>Serializes a descriptor in its usual binary encoding.</summary>
 internal sealed class DescriptorConverter : JsonConverter<GroupDescriptor>
 {
     public override GroupDescriptor Read(

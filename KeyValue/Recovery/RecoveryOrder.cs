@@ -2,36 +2,51 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A node's instructions for one step of a recovery. The next survey shows whether it was done.</summary>
-/// <param name="Round">The round of the survey that this order is based on. The node ignores the order in any other
-/// round, so a late or repeated one does nothing.</param>
-/// <param name="Counter">Above every term, epoch, replica id and descriptor version of the lost history.</param>
-/// <param name="LastVersion">Above every row version of the lost history.</param>
+/// <summary>
+/// Tells one node what to do in one step of a recovery. The node's next survey (its report of what it holds) shows
+/// whether it carried out the order.
+/// </summary>
+/// <param name="Round">
+/// The round number from the survey that this order is based on. The node ignores the order if its round number has
+/// changed since, so a late or duplicate order has no effect.
+/// </param>
+/// <param name="Counter">
+/// A number higher than every term, epoch, replica id and descriptor version that the lost replicas may have used.
+/// Recovered groups continue from this number.
+/// </param>
+/// <param name="LastVersion">A number higher than every row version that the lost replicas may have assigned.</param>
 internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, long LastVersion)
 {
     public IReadOnlyList<FormationNode> Expel { get; init; } = [];
 
     public IReadOnlyList<Revival> Revivals { get; init; } = [];
 
-    /// <summary>The groups that have gone on without their failed replica on this node.</summary>
+    /// <summary>
+    /// The groups whose failed replica on this node must be deleted, because the cluster now continues without it.
+    /// </summary>
     public IReadOnlyList<GroupId> Delete { get; init; } = [];
 
     /// <summary>
-    /// Changes to the meta group's rows. They are applied during its revival if there is one, and otherwise by the
-    /// controller.
+    /// Changes to the meta group's rows. If this order restarts the meta group, they become part of its initial state.
+    /// Otherwise the running controller applies them.
     /// </summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
 }
 
-/// <summary>Starts a group again with one replica.</summary>
-/// <param name="Group">The copy's group, or a new one.</param>
-/// <param name="Copy">Where the data comes from; null if none is left.</param>
+/// <summary>An instruction to restart a group with a single replica.</summary>
+/// <param name="Group">The id of the restarted group: either the id that the copy already has, or a new id.</param>
+/// <param name="Copy">The surviving copy that supplies the data; null if no copy survived.</param>
 internal sealed record Revival(GroupId Group, byte[] Start, byte[] End, NodeName Node, GroupCopy? Copy)
 {
-    /// <summary>Whether its data lies in another group's replica, which a later step may overwrite or delete.</summary>
+    /// <summary>
+    /// Whether the data comes from another group's replica, which a later recovery step may overwrite or delete.
+    /// </summary>
     public bool BorrowsData => Copy is not null && (Copy.Group != Group || Copy.NeedsParent);
 
-    /// <summary>Names what may be lost, in a way that stays the same while a recovery goes on.</summary>
+    /// <summary>
+    /// Identifies the group or key range that may lose writes. The administrator's consent is matched against this
+    /// text, so it stays the same throughout a recovery.
+    /// </summary>
     public string Loss => Copy is null && Group != GroupId.Meta
         ? $"keys {Convert.ToHexString(Start)}-{Convert.ToHexString(End)}"
         : $"{Copy?.Group ?? Group}";

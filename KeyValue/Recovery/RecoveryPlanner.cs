@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 internal sealed record RecoveryStep(AdministrationAnswer Answer, IReadOnlyList<RecoveryOrder> Orders);
 
 /// <summary>
-/// Finds the next step of a recovery, as a pure function of what the nodes hold. Nothing else records its progress, so
-/// after a crash the same request goes on where it stopped, on any node.
+/// Finds the next step of a recovery, as a pure function of what the nodes hold. Progress is not recorded anywhere
+/// else, so after a crash the same request can be sent to any node and resumes where it stopped.
 /// </summary>
 internal sealed class RecoveryPlanner
 {
@@ -24,7 +24,7 @@ internal sealed class RecoveryPlanner
     // The range of the requested group; null if all groups were requested or the range is unknown.
     private readonly GroupDescriptor? _asked;
 
-    /// <param name="known">The map of the node that plans.</param>
+    /// <param name="known">The range map of the node that plans the recovery.</param>
     public RecoveryPlanner(ClusterRemains remains, RangeMap known, RecoverRequest request, DateTimeOffset now)
     {
         _remains = remains;
@@ -39,8 +39,8 @@ internal sealed class RecoveryPlanner
     }
 
     /// <summary>
-    /// The losses that need consent. Lost nodes and failed replicas are included, because those are the only ways to
-    /// lose a better copy.
+    /// The losses that the administrator must consent to. Lost nodes and failed replicas are included, because only
+    /// they could hold a more recent copy than the chosen one.
     /// </summary>
     private IEnumerable<string> Losses => _chosen.Select(revival => revival.Loss)
         .Concat(_lost.Select(LossOf)).Concat(_remains.Surveys.SelectMany(survey => survey.Failed
@@ -72,10 +72,11 @@ internal sealed class RecoveryPlanner
             GroupCopy? copy = range.Group == GroupId.Meta ? null : _remains.Best[range.Group];
             bool isAlive = copy is not null && _remains.IsAlive(copy.Group);
             if (isAlive && !_remains.IsStranded(copy!)) continue;
-            // The copy gets a new group id in three cases. Its id may be in use already, and a group has only one
-            // range. Its group may have a majority, and is then never overwritten. Or its replica may have been
-            // removed. A removed replica deletes itself once the groups that were split off from it are safe, so its
-            // data is saved before theirs.
+            // The copy gets a new group id in three cases:
+            // 1. Its id is already taken. A group can have only one range.
+            // 2. Its group still has a majority. Such a group is never overwritten.
+            // 3. Its replica was removed from the group. That replica deletes itself as soon as the groups split off
+            //    from it are safe, so its data must be saved first, and new ids are revived first.
             GroupId id = copy is not null && !isAlive && !copy.Descriptor.HasLeft(copy.Replica, copy.Node)
                 && usedIds.Add(copy.Group) ? copy.Group : new GroupId(unused++);
             revivals.Add(new Revival(id, range.Start, range.End, copy?.Node ?? anyNode, copy));
@@ -94,12 +95,12 @@ internal sealed class RecoveryPlanner
     }
 
     /// <summary>
-    /// Finds the next step; null if none is left. The order ensures that no step destroys anything that a later one
-    /// needs.
+    /// Finds the next step; null if none is left. The steps are sequenced so that none destroys anything that a later
+    /// step needs.
     /// </summary>
     private RecoveryStep? FindWork()
     {
-        // From here on the lost nodes cannot complete a majority with the remaining ones.
+        // Expel the lost nodes first, so that they can never again form a majority with the remaining nodes.
         FormationNode[] expelled = [.. _lost, .. _remains.Expelled];
         RecoveryOrder[] expelling = [.. _remains.Surveys.Where(survey => expelled.Except(survey.Expelled).Any())
             .Select(survey => OrderFor(survey.Node.Name) with { Expel = expelled })];
@@ -112,7 +113,7 @@ internal sealed class RecoveryPlanner
             return Answer(AdministrationStatus.UnderWay, "telling the controller", [.. _remains.Copies[GroupId.Meta]
                 .Where(copy => copy.Leads).Select(leader => OrderFor(leader.Node) with { Rows = rows })]);
         }
-        // The meta group comes last, so that no controller acts on rows from the past.
+        // Revive the meta group last, so that no controller acts on outdated rows.
         return Revive(revival => revival.Group != GroupId.Meta, []) ?? DeleteFailed() ?? Revive(_ => true, rows);
     }
 
@@ -133,7 +134,7 @@ internal sealed class RecoveryPlanner
 
     private RecoveryStep? Revive(Func<Revival, bool> isDue, MetaRow[] rows)
     {
-        // Revive a new group before the group that holds its data. The new group has the higher id.
+        // Go by descending id, so that a new group is revived before the older group whose replica holds its data.
         RecoveryOrder[] orders = [.. _chosen.Where(isDue).OrderByDescending(revival => revival.Group)
             .GroupBy(revival => revival.Node)
             .Select(here => OrderFor(here.Key) with { Revivals = [.. here], Rows = rows })];
@@ -143,8 +144,8 @@ internal sealed class RecoveryPlanner
 
     private RecoveryOrder OrderFor(NodeName node)
     {
-        // No group uses a million versions per second, so the time in microseconds exceeds every lost version. To keep
-        // that true for the next recovery, jump ahead of the clock only if the clock is wrong.
+        // No group uses a million versions per second, so the time in microseconds exceeds every lost version. The next
+        // recovery relies on this too, so versions jump ahead of the clock only if the clock is wrong.
         long seen = _remains.Best.Values.Select(copy => copy.LastVersion).DefaultIfEmpty().Max();
         long clock = _now.ToUnixTimeMilliseconds() * 1000;
         bool isClockBehind = _now.Year < 2000 || seen - clock > TimeSpan.MicrosecondsPerMinute;

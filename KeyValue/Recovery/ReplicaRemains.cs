@@ -56,7 +56,8 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
     private readonly record struct Capture(GroupStateSnapshot State, LogEntry[] Entries, Term Term, bool IsSplitOff)
     {
         /// <summary>
-        /// Returns null in the short time when the core has accepted a snapshot that has not yet replaced the state.
+        /// Returns null during the brief window in which the core has accepted a snapshot but the state has not been
+        /// replaced yet.
         /// </summary>
         public static Capture? Of(Replica replica) => replica.State.LastApplied.Index != replica.Core.LastApplied
             ? null

@@ -30,7 +30,8 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
         var observer = new ReplicaRewrite();
         var hardState = new HardState(last.Term, ReplicaId.None, last.Index);
         storage.Submit(new PersistRequest(1, hardState, last, default), observer);
-        // Open the replica again to wait for the write. An observer would never be called if the node stopped.
+        // Reopening the replica waits for the write to finish. Waiting for the observer instead would hang if the node
+        // stopped.
         if ((await node.OpenReplicaAsync(revival.Group, id)).Recovered.Snapshot != file)
             throw new IOException(observer._failure?.Message ?? $"{revival.Group} was opened during its recovery.");
     }
