@@ -3,18 +3,22 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps the group's latest changes while it is watched, and answers watchers. The leader writes marks into the log
-/// that make all replicas keep the changes, so watchers can continue at once with a new leader. Belongs to the
-/// replica's turn.
+/// Keeps a watched group's latest changes, and answers watchers. The leader regularly appends a special log entry, the
+/// mark, which tells all replicas to keep the changes. Watchers can therefore continue immediately with a new leader.
+/// Used only within the replica's turn.
 /// </summary>
 internal sealed class ChangeKeeper
 {
-    /// <summary>A replica stops keeping changes after this many without a mark.</summary>
+    /// <summary>
+    /// A replica stops keeping changes once it has applied this many changes without seeing a new mark.
+    /// </summary>
     internal const int MostUnasked = 100_000;
 
     private const long MostReplyBytes = 1 << 20;
 
-    /// <summary>How many bytes of changes are kept, with and without a mark.</summary>
+    /// <summary>
+    /// How many bytes of changes are kept after a mark was seen. Without a mark, the smaller limit below applies.
+    /// </summary>
     private const long MostBytes = 16 << 20;
     private const long MostUnaskedBytes = 1 << 20;
 
@@ -24,7 +28,9 @@ internal sealed class ChangeKeeper
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MarkPatience = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The mark is an entry that changes nothing in any version of this program.</summary>
+    /// <summary>
+    /// The payload of a mark. Applying it leaves the replicated state unchanged in every version of this program.
+    /// </summary>
     private static readonly byte[] Mark = MakeMark();
 
     private readonly Replica _replica;
@@ -56,7 +62,7 @@ internal sealed class ChangeKeeper
     /// <summary>A copy of the changes, for a group that is split off.</summary>
     public ChangeRing? CopyRing() => _replica.Faults.Has(FaultPoint.ChangesLostInSplit) ? new ChangeRing(0) : _ring?.Copy();
 
-    /// <summary>Starts again, because the state was replaced.</summary>
+    /// <summary>Resets the kept changes after the replica's state was replaced.</summary>
     /// <param name="known">The changes that led to the new state; null if they are unknown.</param>
     public void Restart(ChangeRing? known)
     {
@@ -67,7 +73,8 @@ internal sealed class ChangeKeeper
 
     public void NoteApplied(in LogEntry entry, in EntryEffects effects)
     {
-        // Keeping a restore's rows is costly, and they would overflow the ring long before a first watcher comes.
+        // Do not keep restored rows unless the group has had a watcher. Keeping them is costly, and they would overflow
+        // the ring long before the first watcher arrives.
         if (_entry.AreRestored && _ring is { WasWatched: false }) _ring = null;
         if (_ring is not null && _entry.All.Count > 0)
         {
@@ -103,13 +110,13 @@ internal sealed class ChangeKeeper
         }
         WakeIfCutOff();
         if (!IsKept()) _replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
-        // A read round proves that this replica still leads. Otherwise the watch could begin in the past.
+        // A new watch waits for a ReadIndex round. Otherwise a deposed leader could start it at an outdated version.
         else if (watch.After is null) _replica.ReadLater(request);
         else if (AnswerOf(watch) is { } reply) Answer(request, reply);
         else _waiting.Add(new Waiting(request, UpToDate(watch), _replica.Now));
     }
 
-    /// <summary>Tells where a watch begins, after a read round.</summary>
+    /// <summary>Answers a new watch with the version at which it starts. Called after the ReadIndex round.</summary>
     public void Begin(RequestInput request)
     {
         WatchRequest.TryDecode(request.Request.Batch.Span, out WatchRequest? watch);
@@ -145,8 +152,9 @@ internal sealed class ChangeKeeper
     }
 
     /// <summary>
-    /// Answers all waiting watchers, because this replica no longer leads or has stopped. Each answer has the version
-    /// that the watcher has reached. After a merge, that proves to the target group that the watcher missed nothing.
+    /// Answers all waiting watchers, because this replica no longer leads or has stopped. Each answer carries the
+    /// version that the watcher has reached. If this group was merged, the target group can tell from that version that
+    /// the watcher missed nothing.
     /// </summary>
     public void Abandon()
     {
@@ -161,7 +169,9 @@ internal sealed class ChangeKeeper
         return mark.ToArray();
     }
 
-    /// <summary>Moves a request for which there is no change to the present version.</summary>
+    /// <summary>
+    /// Advances a request to the group's current version. Valid only if none of the watched keys has changed.
+    /// </summary>
     private WatchRequest UpToDate(WatchRequest watch) =>
         watch with { After = Math.Max(watch.After!.Value, _replica.State.LastVersion) };
 
@@ -186,7 +196,10 @@ internal sealed class ChangeKeeper
     private void Answer(RequestInput request, WatchReply reply) => _replica.Answer(request,
         new GroupReply(GroupReplyStatus.Answered, reply.Encode(), _replica.Host.Name));
 
-    /// <summary>Whether all replicas keep the changes. Proposes a new mark before the last one runs out.</summary>
+    /// <summary>
+    /// Whether a mark is in effect, so that all replicas keep the changes. Also proposes a new mark before the last one
+    /// expires.
+    /// </summary>
     private bool IsKept()
     {
         if (_replica.State.Level.Number < FeatureLevel.Versions) return false;
@@ -200,7 +213,10 @@ internal sealed class ChangeKeeper
         return isKept;
     }
 
-    /// <summary>A silent leader does not find out by itself that the others go on without it.</summary>
+    /// <summary>
+    /// Wakes a silent leader that seems to be cut off from the majority. It sends no heartbeats, so it would not
+    /// otherwise notice that the others have elected a new leader.
+    /// </summary>
     private void WakeIfCutOff()
     {
         if (!_replica.Core.IsSilent) return;

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Compares this replica's state with the others' at the same entry. A replica that differs from a majority stops, and
-/// the leader removes it, so that the controller adds a new one. Belongs to the replica's turn.
+/// the leader removes it, so that the controller adds a new one. Used only within the replica's turn.
 /// </summary>
 /// <remarks>
 /// The digest is computed from the stored rows. A running digest, updated by each write, would slow every put and would
@@ -13,14 +13,17 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed class DigestExchange(Replica replica)
 {
-    /// <summary>How much one turn reads, so that requests are served in between.</summary>
+    /// <summary>
+    /// How many bytes of the state one turn hashes. The limit lets the replica serve requests in between.
+    /// </summary>
     private const int SliceBytes = 128 << 10;
     private const int MostSends = 10;
     private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly TurnTimer _resend = new(replica);
 
-    // Every replica remembers the outvoted ones, because it may become the leader that must remove them.
+    // The replicas whose digest differs from the majority's. Every replica tracks them, because it may become the
+    // leader that must remove them.
     private readonly List<ReplicaPlacement> _outvoted = [];
     private GroupComparison? _comparison;
     private Term _term;
@@ -41,7 +44,9 @@ internal sealed class DigestExchange(Replica replica)
         ? null
         : _begunAt + (replica.Options.CheckInterval * IntervalFactor);
 
-    /// <summary>From 0.75 to 1.25. Steps of the golden ratio spread any number of groups evenly.</summary>
+    /// <summary>
+    /// A factor from 0.75 to 1.25. Multiples of the golden ratio spread any number of groups evenly over that range.
+    /// </summary>
     private double IntervalFactor => 0.75 + (replica.Group.Value * 0.618 % 1 / 2);
 
     private ulong? Own => _comparison?.DigestOf(replica.Id);
@@ -57,7 +62,7 @@ internal sealed class DigestExchange(Replica replica)
         if (!isReading) _ = replica.ProposeOwn(new ReplicaNote(NoteKind.Compare).Encode());
     }
 
-    /// <summary>Begins a comparison at the entry that was just applied, in place of an earlier one.</summary>
+    /// <summary>Starts a comparison at the entry that was just applied, replacing any earlier comparison.</summary>
     public void Begin()
     {
         GroupState state = replica.State;
@@ -125,7 +130,10 @@ internal sealed class DigestExchange(Replica replica)
         else if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
     }
 
-    /// <summary>An outvoted replica goes on sending after it has stopped, until it is removed.</summary>
+    /// <summary>
+    /// Sends this replica's digest to its peers, with retries. If the digest differs from the majority's, the replica
+    /// keeps sending it even after stopping, until it is removed.
+    /// </summary>
     private void Send(int times)
     {
         if (!replica.Storage.IsCurrent || (replica.StopReason is not null && !IsOutvoted)) return;

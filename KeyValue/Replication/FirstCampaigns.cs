@@ -5,14 +5,14 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Lets one chosen replica of a leaderless group campaign before the random timeouts expire. This spreads the leaders
-/// of new groups over the nodes, and keeps leaders in place when the whole cluster restarts. Belongs to the replica's
-/// turn.
+/// of new groups over the nodes, and keeps leaders in place when the whole cluster restarts. Used only within the
+/// replica's turn.
 /// </summary>
 internal sealed class FirstCampaigns
 {
     private const int MostCampaigns = 5;
 
-    // The others may start a little later, so the replica asks several times, with ever longer pauses.
+    // The campaigns left. Peers may start a little later, so the replica tries several times, with growing pauses.
     private int _left;
     private TimeSpan _nextAt;
     private TimeSpan _pause;
@@ -27,7 +27,8 @@ internal sealed class FirstCampaigns
             return own.IsBesideLeader ? host.Now : null;
         }
         HardState state = recovered.State.HardState;
-        // The group has just been formed; the replicas with the lowest ids are spread over the nodes in turn.
+        // In a newly formed group, the replica with the lowest id campaigns. These replicas are assigned to the nodes
+        // round-robin.
         if (state.Term == Term.Zero)
             return own.Start is { } start && start.Replicas.All(replica => own.Id <= replica.Id) ? host.Now : null;
         // A replica that voted for itself was the leader or a candidate. It waits for an election timeout, because the

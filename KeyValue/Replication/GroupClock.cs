@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Advances the group's time, by which sessions and rows expire. The leader measures the time since its election on its
-/// own clock, and writes the result into the log. Belongs to the replica's turn.
+/// Advances the group time, the replicated clock that determines when sessions and rows expire. The leader measures the
+/// time since its election on its own clock, and writes the result into the log. Used only within the replica's turn.
 /// </summary>
 internal sealed class GroupClock(Replica replica)
 {
@@ -14,7 +14,7 @@ internal sealed class GroupClock(Replica replica)
     /// </summary>
     public const int SlackMilliseconds = 20;
 
-    /// <summary>How often the time goes into the log while rows have deadlines.</summary>
+    /// <summary>How often the leader writes the time to the log while any row has a deadline.</summary>
     private static readonly TimeSpan DeadlinePeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -22,21 +22,22 @@ internal sealed class GroupClock(Replica replica)
     /// </summary>
     private static readonly TimeSpan SilentPeriod = TimeSpan.FromMinutes(1);
 
-    // The group's time and this node's, when this replica began to lead.
+    // The node's clock and the group time at the moment when this replica started leading.
     private (TimeSpan At, long GroupTimeMilliseconds)? _start;
 
-    // When this leadership last wrote the time into the log.
+    // When this replica last wrote the time to the log in its current term as leader.
     private TimeSpan? _advancedAt;
 
-    // While rows have deadlines: the last group time applied, and when. The leader had reached that time already, so
-    // counting on from it never runs ahead of the leader.
+    // The last group time that this replica applied, and when it did so. Set only while rows have deadlines. The leader
+    // had already reached that time, so an estimate based on it never runs ahead of the leader.
     private (TimeSpan At, long GroupTimeMilliseconds)? _applied;
 
-    // The term of the leader that wrote that time. A later leader may go on from an earlier time, if it was restarted.
+    // The term of the leader that wrote the time in _applied. A later leader may resume from an earlier time if it was
+    // restarted.
     private Term _appliedTerm;
 
     /// <summary>
-    /// Whether this replica leads and has applied all that earlier leaders wrote, so that it knows the time.
+    /// Whether this replica leads and has applied all entries of earlier leaders, so that it knows the group time.
     /// </summary>
     public bool IsLeading => replica.Core.Role == Role.Leader && replica.State.LastApplied.Term == replica.Core.Term;
 
@@ -79,8 +80,8 @@ internal sealed class GroupClock(Replica replica)
         bool hasDeadlines = HasDeadlines;
         if (replica.Core.Role != Role.Leader || (!hasDeadlines && (state.SessionCount == 0 || state.IsFrozen)))
         {
-            // The clock stops without sessions, or the next session would start out old. It also stops in a frozen
-            // group. It never stops while rows have deadlines.
+            // Stop the clock while there are no sessions; otherwise the idle time would count against the next session.
+            // Also stop it in a frozen group. A leader never stops it while rows have deadlines.
             _start = null;
             return;
         }
@@ -101,19 +102,20 @@ internal sealed class GroupClock(Replica replica)
         return replica.Now - _advancedAt < TimeSpan.FromMilliseconds(SlackMilliseconds) || Write();
     }
 
-    /// <summary>After a turn: takes note of the time that was applied.</summary>
+    /// <summary>Called after each turn to record the latest applied group time.</summary>
     public void NoteApplied()
     {
         if (!HasDeadlines)
         {
-            // The leader's clock may stand still from now on.
+            // Without deadlines the leader may stop the group's clock, so the estimate is no longer valid.
             _applied = null;
             return;
         }
         long time = replica.State.GroupTimeMilliseconds;
         if (Applied is { } known)
         {
-            // A new leader keeps the measurement that it made as a follower. Its last entries were applied late.
+            // A new leader keeps the estimate that it made as a follower. It applied the previous leader's last entries
+            // late, so an estimate based on them would lag.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
             if (known.GroupTimeMilliseconds == time || isStarting) return;
         }
@@ -125,7 +127,7 @@ internal sealed class GroupClock(Replica replica)
     {
         if (_start is not null) return true;
         if (!IsLeading) return false;
-        // The time begins at 1, because an entry with time 0 is the mark of a watched group (ChangeKeeper).
+        // Start at 1 or later, because ChangeKeeper uses an entry with time 0 to mark a group as watched.
         _start = (replica.Now, Math.Max(1, Math.Max(replica.State.GroupTimeMilliseconds, Present)));
         _advancedAt = null;
         return true;

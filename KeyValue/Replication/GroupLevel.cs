@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Raises the group's feature level to the cluster's by proposing an entry. Belongs to the replica's turn.
+/// Raises the group's feature level to the cluster's by proposing an entry. Used only within the replica's turn.
 /// </summary>
 internal sealed class GroupLevel(Replica replica)
 {
@@ -25,7 +25,9 @@ internal sealed class GroupLevel(Replica replica)
         replica.Core.ProposeLevel(FeatureLevel.Highest.Encode(), replica.Now);
     }
 
-    /// <summary>Tells the node the group's level, since the cluster's must be at least as high.</summary>
+    /// <summary>
+    /// Reports the group's feature level to the node, since the cluster's level must be at least as high.
+    /// </summary>
     public void TellNode()
     {
         if (_toldLevel == Number) return;
@@ -34,8 +36,8 @@ internal sealed class GroupLevel(Replica replica)
     }
 
     /// <summary>
-    /// Whether a batch needs a higher level than the group has. The client already knows the cluster's level, which the
-    /// group is about to reach.
+    /// Whether a batch needs a higher feature level than the group has. This happens when a client learns the cluster's
+    /// new level shortly before the group reaches it.
     /// </summary>
     public bool IsTooLowFor(ReadOnlySpan<byte> batch)
     {

@@ -4,18 +4,18 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Tracks the nodes of the group's replicas and checks the sender of each message. It notifies removed replicas, and
-/// detects this replica's own removal. Raft §6; Thesis §4. Belongs to the replica's turn.
+/// detects this replica's own removal. Raft §6; Thesis §4. Used only within the replica's turn.
 /// </summary>
 internal sealed class GroupMembers(Replica replica)
 {
     private readonly Dictionary<ReplicaId, NodeName> _formerNodes = [];
 
-    // Replicas that no configuration known here names, and the nodes that they wrote from.
+    // Senders that are not in any configuration known here, and the nodes that their messages came from.
     private readonly Dictionary<ReplicaId, NodeName> _strangers = [];
     private Configuration _configuration = replica.Core.Configuration;
     private TimeSpan _askAt = replica.Now + 2 * replica.Options.ElectionTimeout;
 
-    // Why this replica leaves as soon as it can; null while it belongs to the group.
+    // The reason why this replica must leave its group as soon as it can; null while it is a member.
     private string? _leaving;
 
     // The last descriptor that was checked for this replica's removal.
@@ -74,7 +74,7 @@ internal sealed class GroupMembers(Replica replica)
         {
             _strangers[from] = sender;
         }
-        // A node speaks only for its own replicas.
+        // A node may send messages only for replicas that it hosts.
         else if (known != sender)
         {
             Misplaced++;
@@ -96,23 +96,23 @@ internal sealed class GroupMembers(Replica replica)
     public void LeaveFor(string why) => _leaving ??= why;
 
     /// <summary>
-    /// Leaves if the group has removed this replica. An applied configuration that leaves it out is committed, so
-    /// nobody needs it any more.
+    /// Leaves the group if this replica was removed. A configuration that has been applied is committed, so if it omits
+    /// this replica, the group no longer needs the replica.
     /// </summary>
     public void LeaveIfRemoved()
     {
         if (replica.StopReason is not null) return;
         GroupDescriptor descriptor = replica.State.Descriptor;
         if (!ReferenceEquals(descriptor, _checked) && descriptor.HasLeft(replica.Id, replica.Host.Name))
-            _leaving ??= $"configuration {descriptor.ConfigVersion} is without it";
+            _leaving ??= $"configuration {descriptor.ConfigVersion} no longer includes it";
         _checked = descriptor;
         // Replicas that were split off here need this log until they have snapshots of their own.
         if (_leaving is { } why && !replica.Snapshots.SplitOff.NeedThisLog()) replica.Leave(why);
     }
 
     /// <summary>
-    /// A replica that does not campaign hears nothing if it was removed while it was down, so it asks whether it still
-    /// belongs to the group.
+    /// Makes a non-voter without a leader ask whether it still belongs to the group. It never campaigns, so it would
+    /// otherwise not find out that it was removed while it was down.
     /// </summary>
     public void Tick()
     {
@@ -139,8 +139,8 @@ internal sealed class GroupMembers(Replica replica)
     }
 
     /// <summary>
-    /// Notifies a replica whose addition was undone. It does not know that its id now belongs to a replica on another
-    /// node.
+    /// Sends a removal notice to a replica whose addition to the group was rolled back. That replica does not know that
+    /// its id has since been given to a replica on another node.
     /// </summary>
     private void TellIfElsewhere(ReplicaId from, NodeName sender, RaftMessage message)
     {
@@ -155,6 +155,6 @@ internal sealed class GroupMembers(Replica replica)
     private void OnRemoved(ReplicaId from, ReplicaRemoved removed)
     {
         if (removed.ConfigurationVersion <= replica.State.Descriptor.ConfigVersion) return;
-        _leaving = $"{from} says so, by configuration {removed.ConfigurationVersion}";
+        _leaving = $"{from} reported its removal in configuration {removed.ConfigurationVersion}";
     }
 }

@@ -25,7 +25,7 @@ internal readonly record struct MergeMarks(MergeId Last, bool HasTaken, MergeId 
 }
 
 /// <summary>A follower as its leader sees it.</summary>
-/// <param name="IsCaughtUp">Lags by less than an election timeout.</param>
+/// <param name="IsCaughtUp">Whether the follower lags by less than an election timeout.</param>
 /// <param name="SilentFor">The time since its last answer.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ModelMember(ReplicaId Id, bool IsCaughtUp, TimeSpan SilentFor);

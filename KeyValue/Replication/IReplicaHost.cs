@@ -45,8 +45,9 @@ internal interface IReplicaHost
 
     StoreLimits LimitsOf(GroupId group);
 
-    /// <summary>Says for how long the disk or the database has not answered; null while that is within the
-    /// limit.</summary>
+    /// <summary>
+    /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
+    /// </summary>
     string? DescribeStall();
 
     /// <summary>Why a group must not store values now; null while the disks of all its nodes have room.</summary>
@@ -60,8 +61,9 @@ internal interface IReplicaHost
     /// <summary>Sends the messages that a turn has queued.</summary>
     void FlushLinks();
 
-    /// <summary>Serves an administrator, if this replica's node controls the cluster; otherwise says which node
-    /// does.</summary>
+    /// <summary>
+    /// Serves an administrator's request if this node is the controller. Otherwise the reply names the node to ask.
+    /// </summary>
     Task<GroupReply> AdministerAsync(Replica asked, GroupRequest request);
 
     /// <summary>Tries once to end transactions that their client has left open. Never throws.</summary>
@@ -74,7 +76,7 @@ internal interface IReplicaHost
     Replica? Find(GroupId group);
 
     /// <summary>
-    /// The cluster's <see cref="FeatureLevel"/>, as far as the node has heard: no group's may be higher.
+    /// The cluster's <see cref="FeatureLevel"/>, as far as this node knows. No group may have a higher level.
     /// </summary>
     int Level { get; }
 
@@ -86,7 +88,7 @@ internal interface IReplicaHost
 
     void NoteLogBytes(long change);
 
-    /// <summary>The replica was opened, fell asleep or woke.</summary>
+    /// <summary>Called when a replica opens, stops needing ticks, or needs them again.</summary>
     void NoteAsleep(Replica replica);
 
     /// <summary>Sets the time from which a silent replica needs ticks again. Null cancels the alarm.</summary>
@@ -102,7 +104,7 @@ internal interface IReplicaHost
     /// Starts this node's replica of a split-off group with the given state. Does nothing if that replica is already
     /// past this state, was filled by a snapshot, or was removed.
     /// </summary>
-    /// <param name="isBesideLeader">Whether the replica that split leads its group.</param>
+    /// <param name="isBesideLeader">Whether the parent group's replica on this node is that group's leader.</param>
     void StartSplitOffReplica(ReplicaId id, GroupStateSnapshot start, bool isBesideLeader);
 
     /// <summary>

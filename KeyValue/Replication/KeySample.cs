@@ -1,6 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A few of the keys that were asked for lately, to find where the load of a group lies.</summary>
+/// <summary>
+/// A sample of recently requested keys, used to find out which part of a group's range carries the load.
+/// </summary>
 internal sealed class KeySample
 {
     private const int Kept = 128;

@@ -2,8 +2,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// The work that a leader does without a request: it advances the group's time, raises its level, removes expired rows
-/// and resolves overdue transactions. A follower only keeps track, so that it can take over. Belongs to the replica's
-/// turn.
+/// and resolves overdue transactions. A follower only keeps track, so that it can take over. Used only within the
+/// replica's turn.
 /// </summary>
 internal sealed class LeaderDuties
 {

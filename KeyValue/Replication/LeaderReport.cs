@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Builds a leader's report to the controller on its group's size, load and members. Belongs to the replica's turn, but
-/// any thread may read <see cref="Current"/>.
+/// Builds a leader's report to the controller on its group's size, load and members. Used only within the replica's
+/// turn, but any thread may read <see cref="Current"/>.
 /// </summary>
 internal sealed class LeaderReport(Replica replica)
 {
@@ -47,14 +47,16 @@ internal sealed class LeaderReport(Replica replica)
     /// <summary>Clears the key sample, which no longer applies once the range has changed.</summary>
     public void ForgetKeys() => _sample.Clear();
 
-    /// <summary>Forgets the measured load: it was that of a follower, or of a larger range.</summary>
+    /// <summary>
+    /// Resets the measured load, because it was measured while this replica was a follower or had a larger range.
+    /// </summary>
     public void MeasureAnew()
     {
         _operationsPerSecond = _loadPerSecond = 0;
         _rateStart = (replica.Now, _writes, _reads);
     }
 
-    /// <summary>Makes another report, if there is news or the last one is old.</summary>
+    /// <summary>Builds a new report if something has changed or the last report is too old.</summary>
     public void Update()
     {
         RaftNode core = replica.Core;
@@ -83,7 +85,7 @@ internal sealed class LeaderReport(Replica replica)
         foreach (Member member in core.Configuration.Members)
         {
             if (core.GetProgress(member.Id) is not { } progress) continue;
-            // A member that agreed to fall silent has the whole log and owes no answer.
+            // A member that agreed to fall silent has the whole log and is not expected to answer.
             members.Add(core.IsSilent && !progress.IsAbsent
                 ? new ModelMember(member.Id, IsCaughtUp: true, SilentFor: TimeSpan.Zero)
                 : new ModelMember(member.Id, progress.IsCaughtUp, now - progress.LastHeard));
@@ -106,7 +108,7 @@ internal sealed class LeaderReport(Replica replica)
             _loadPerSecond = writes + (reads / ReadsPerWrite);
             _rateStart = (now, _writes, _reads);
         }
-        // A silent group has no load, and nobody will measure that later.
+        // Set a silent group's load to zero now, because no further measurement runs while it is silent.
         if (replica.Core.IsSilent) _operationsPerSecond = _loadPerSecond = 0;
     }
 }

@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Notices transactions that their client has not finished in time, and has the node resolve them. Resolving is safe at
-/// any moment, so the leader's own clock is good enough. Belongs to the replica's turn.
+/// any moment, so the leader's own clock is good enough. Used only within the replica's turn.
 /// </summary>
 internal sealed class OverdueTransactions(Replica replica)
 {

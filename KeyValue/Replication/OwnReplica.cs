@@ -7,8 +7,10 @@ namespace Orleans.Raft.KeyValue;
 /// The group's initial descriptor if this replica was formed with the cluster; null if it starts from a snapshot or a
 /// split.
 /// </param>
-/// <param name="Base">The state that its group began with when it was split off; kept until a snapshot of its own is
-/// durable. Null for all others.</param>
+/// <param name="Base">
+/// The initial state of a group that was split off, kept until this replica has a durable snapshot of its own. Null in
+/// all other cases.
+/// </param>
 /// <param name="IsBesideLeader">
 /// Whether this node leads the parent group. If so, this replica should lead the new group.
 /// </param>

@@ -1,8 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The states that running backups read. Every replica pins them, so a backup goes on with a new leader. They share
-/// all unchanged rows with the live state. Belongs to the replica's turn.
+/// Holds images: the point-in-time copies of the state that running backups read. Every replica keeps them, so a backup
+/// can continue with a new leader. An image shares all unchanged rows with the live state. Used only within the
+/// replica's turn.
 /// </summary>
 internal sealed class PinnedImages(Replica replica)
 {
@@ -38,7 +39,7 @@ internal sealed class PinnedImages(Replica replica)
     public ReadOnlyMemory<byte> Read(MaintenanceRequest request)
     {
         Image image = _images[request.Id];
-        // All reads of an image name the same transactions.
+        // Every read of an image lists the same committed transactions, so their writes need to be applied only once.
         image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults);
         return ImagePage.Read(image.Settled, request.After.Key.Span, request.After.Family);
     }

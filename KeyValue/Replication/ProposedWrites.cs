@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The writes that this replica appended to the log as leader, oldest first, until each is answered. Belongs to the
-/// replica's turn.
+/// The writes that this replica appended to the log as leader, oldest first, until each is answered. Used only within
+/// the replica's turn.
 /// </summary>
 internal sealed class ProposedWrites(Replica replica)
 {

@@ -7,7 +7,8 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class Replica
 {
     /// <summary>
-    /// The group's merge state, as far as this replica has applied its log. The end of a merge is final.
+    /// The group's merge state, as far as this replica has applied its log. Once a merge has ended, its outcome never
+    /// changes.
     /// </summary>
     public MergeState Merges => _summary.Merges;
 
@@ -70,7 +71,7 @@ public sealed partial class Replica
         return input.Result;
     }
 
-    /// <summary>An entry took a step of a merge.</summary>
+    /// <summary>Called after applying an entry that performed a merge step.</summary>
     private void NoteMerge(LogIndex index, OperationKind step)
     {
         MergeState now = State.Merges;

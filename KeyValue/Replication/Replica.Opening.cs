@@ -13,14 +13,14 @@ public sealed partial class Replica
     internal bool AwaitsBase { get; private init; }
 
     /// <summary>
-    /// Opens the replica's storage, which fences any older instance, and rebuilds its state from snapshot and log. It
-    /// takes part as soon as it is ticked.
+    /// Opens the replica's storage, which fences any older instance, and rebuilds the state from the snapshot and the
+    /// log. The replica becomes active at its first tick.
     /// </summary>
-    /// <exception cref="ReplicaRefusedException">It was removed from this node.</exception>
+    /// <exception cref="ReplicaRefusedException">The replica was removed from this node.</exception>
     internal static async Task<Replica> OpenAsync(IReplicaHost host, OwnReplica own, TaskScheduler scheduler)
     {
         IReplicaStorage storage = await host.Storage.OpenReplicaAsync(own.Group, own.Id);
-        // While its storage was being opened, it may have been given a state by a split.
+        // A split may have supplied this replica's initial state while the storage was being opened.
         own = host.FindOwn(own.Group) is { } present && present.Id == own.Id ? present : own;
         GroupState state = await MakeStateAsync(host, own, storage);
         if (storage.Recovered.Snapshot is not null) host.ForgetBase(own.Group);

@@ -2,11 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>The calls by which inputs and waiting requests reach <see cref="RequestServer"/> and their
-/// callers.</content>
+/// <content>Forwards requests to <see cref="RequestServer"/>, and replies to their callers.</content>
 public sealed partial class Replica
 {
-    /// <summary>Whether this replica leads, has its state, and has a disk that answers.</summary>
+    /// <summary>Whether this replica is the leader, has its state, and its storage is not stalled.</summary>
     internal bool CanPropose => Core.Role == Role.Leader && !IsStalled && !AwaitsBase;
 
     internal bool IsStalled => _storageWatch.Stall is not null;
@@ -30,7 +29,7 @@ public sealed partial class Replica
         Answer(request, GroupReply.Of(status, Core.Leader == Id ? null : LeaderNode, _storageWatch.Stall));
     }
 
-    /// <summary>Serves a request by <see cref="ServeRead"/> after a read round.</summary>
+    /// <summary>Queues a request, which <see cref="ServeRead"/> serves after a ReadIndex round.</summary>
     internal void ReadLater(RequestInput request)
     {
         Silence.NoteAsked();

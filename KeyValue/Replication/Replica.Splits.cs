@@ -11,10 +11,11 @@ public sealed partial class Replica
     /// replica has applied the split, but the new group's replica still has to be opened. Never throws.
     /// </summary>
     /// <param name="key">The split key, or null to split the group into halves of about equal size.</param>
-    /// <param name="child">An id that no group ever had.</param>
+    /// <param name="child">The new group's id, which must never have been used before.</param>
     /// <param name="rangeVersion">
-    /// The range version that the group must have; null for any. A caller that may retry with the same child must pass
-    /// it. Otherwise a second split would give keys to a group that already exists and never receives them.
+    /// The range version that the group must have; null for any. A caller that may retry with the same child id must
+    /// pass a version. Otherwise the retry could split the group again, and assign keys to a child that already exists
+    /// and would never receive them.
     /// </param>
     public Task<SplitAnswer> SplitAsync(ReadOnlyMemory<byte>? key, GroupId child, ulong? rangeVersion = null)
     {
@@ -27,7 +28,7 @@ public sealed partial class Replica
     public Task<ReadOnlyMemory<byte>?> FindLoadSplitKeyAsync() => AskAsync<ReadOnlyMemory<byte>>(static replica =>
         replica._report.FindSplitKey());
 
-    /// <summary>An entry split off a group.</summary>
+    /// <summary>Called after applying an entry that split off a new group.</summary>
     private void NoteSplit(LogIndex index, GroupStateSnapshot splitOff)
     {
         ReplicaLog.Split(Logger, Host.Name, Group, Id, index, State.Descriptor, splitOff.Descriptor);

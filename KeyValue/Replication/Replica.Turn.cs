@@ -103,8 +103,8 @@ public sealed partial class Replica
 
     internal MembershipAnswer OnChangeMembership(MembershipChange change)
     {
-        // A leader that was silent is ready only when its members have answered it, so it must still be awake when it
-        // is asked again.
+        // A leader that was silent accepts a change only after its members have answered it again. Keep it awake long
+        // enough for the caller's retry.
         Silence.NoteAsked(4 * Options.ElectionTimeout);
         return Core.ChangeMembership(change, Now);
     }
@@ -145,8 +145,8 @@ public sealed partial class Replica
     }
 
     /// <summary>
-    /// Does everything that the core asks for. First it makes sure that the storage is still this replica's own:
-    /// nothing leaves a fenced replica, not even a heartbeat reply.
+    /// Does everything that the core asks for. First checks that this instance still owns its storage, because a fenced
+    /// replica must not send anything, not even a heartbeat reply.
     /// </summary>
     private void HandleReady(Ready ready)
     {
@@ -220,13 +220,13 @@ public sealed partial class Replica
         if (StopReason is not null || Storage.IsCurrent) return;
         if (Host.Storage.Status.Failure is { } failure)
             Halt($"its storage failed: {failure.Message}", failed: true, failure);
-        else Halt("another instance of this replica was opened, or its node stops", failed: false);
+        else Halt("another instance of this replica was opened, or its node is stopping", failed: false);
     }
 
     private void Halt(string reason, bool failed, Exception? failure = null)
     {
         if (!_stop.TrySet(reason, failed)) return;
-        // It is normal for another silo to take over a slot, so that is only a warning.
+        // It is normal for another silo to take over this node's storage, so being fenced is only a warning.
         LogLevel level = failure is FencedException ? LogLevel.Warning : LogLevel.Critical;
         if (failed) ReplicaLog.Failed(Logger, level, failure, Host.Name, Group, Id, Core.Term, reason);
         _requests.AbandonWrites();

@@ -6,13 +6,13 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// One replica of one group. It drives a <see cref="RaftNode"/>, its storage and its state machine. Everything that
-/// happens to it waits in an inbox, which one turn at a time empties, on the injected scheduler. Any thread may call
-/// the public members.
+/// One replica of one group. It drives a <see cref="RaftNode"/>, its storage and its state machine. All inputs are
+/// queued in an inbox and processed in turns. A turn is one task on the injected scheduler that drains the inbox, and a
+/// replica's turns never overlap. Any thread may call the public members.
 /// </summary>
 /// <remarks>
-/// Invariant: only the turn touches the core, the state and the objects beside them. Asynchronous work, such as writing
-/// a snapshot, touches only what it was given, and reports through the inbox.
+/// Invariant: the core, the state and their helper objects are accessed only within a turn. Asynchronous work, such as
+/// writing a snapshot, uses only the data passed to it, and posts its result to the inbox.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Replica : IPersistenceObserver, INodeWatcher
@@ -62,10 +62,10 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     internal IReplicaStorage Storage { get; }
 
-    /// <summary>Only the turn may use this, or a test while no turn runs.</summary>
+    /// <summary>Use this only within a turn. Tests may also use it between turns.</summary>
     internal RaftNode Core { get; }
 
-    /// <summary>Only the turn may use this, or a test while no turn runs.</summary>
+    /// <summary>Use this only within a turn. Tests may also use it between turns.</summary>
     internal GroupState State { get; private set; }
 
     internal ReplicaSnapshots Snapshots { get; }
@@ -104,19 +104,26 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>Estimated heap bytes of its keys and values.</summary>
     public long MemoryBytes => _summary.MemoryBytes;
 
-    /// <summary>Bytes of its keys and values, exactly.</summary>
+    /// <summary>The exact size of the replica's keys and values, in bytes.</summary>
     public long KeyValueBytes => _summary.KeyValueBytes;
 
     /// <summary>Payload bytes of the log entries it keeps in memory.</summary>
     internal long LogBytes => _summary.LogBytes;
 
-    /// <summary>Whether the replica has neither a state nor acknowledged entries that wait for one.</summary>
+    /// <summary>
+    /// Whether the replica is empty: it has no state, and no acknowledged entries that are waiting for an initial
+    /// state.
+    /// </summary>
     internal bool HoldsNothing => Descriptor.IsUnknown && !AwaitsBase;
 
-    /// <summary>How many messages the core refused, or came from a node that does not hold their sender.</summary>
+    /// <summary>
+    /// The number of messages that the core refused or that came from a node which does not host the sending replica.
+    /// </summary>
     public long RefusedMessages => _summary.RefusedMessages;
 
-    /// <summary>Messages dropped because they came faster than its turns could take them.</summary>
+    /// <summary>
+    /// The number of messages dropped because they arrived faster than the replica could process them.
+    /// </summary>
     public long DroppedMessages => _inbox.DroppedMessages;
 
     /// <summary>The node that this replica believes is the leader; null if unknown.</summary>
@@ -135,10 +142,10 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// </summary>
     internal GroupReport? Report => _report.Current;
 
-    /// <summary>Requests that it has not answered yet.</summary>
+    /// <summary>The number of requests that the replica has not answered yet.</summary>
     internal int WaitingRequests => _inbox.WaitingRequests;
 
-    /// <summary>Bytes of those requests, and of messages for its next turn.</summary>
+    /// <summary>The total size of the unanswered requests and of the queued messages from peers.</summary>
     internal long WaitingBytes => _inbox.WaitingBytes;
 
     public ReplicaStatus Status
@@ -158,11 +165,13 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         }
     }
 
-    /// <summary>Lets time pass; called at least a few times per heartbeat interval, unless the replica is
-    /// asleep.</summary>
+    /// <summary>
+    /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
+    /// or has stopped.
+    /// </summary>
     public void Tick() => Post(TickInput.Instance);
 
-    /// <summary>Takes a message from a peer, or drops it if too much waits already.</summary>
+    /// <summary>Queues a message from a peer, or drops it if the inbox is full.</summary>
     /// <param name="sender">The node it came from.</param>
     public void Deliver(ReplicaId from, NodeName sender, RaftMessage message) =>
         _inbox.PostOrDrop(new PeerMessageInput(from, sender, message));
@@ -186,7 +195,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
             : EnqueueAsync(request, isOwn: false);
     }
 
-    /// <summary>A write of the node itself: rows of the meta group, or steps that resolve transactions.</summary>
+    /// <summary>
+    /// Runs a write that the node itself issues, to change the meta group's rows or to resolve transactions.
+    /// </summary>
     internal Task<GroupReply> WriteOwnAsync(ReadOnlyMemory<byte> batch) =>
         EnqueueAsync(new GroupRequest(RequestKind.Write, batch), isOwn: true);
 
@@ -218,9 +229,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     }
 
     /// <summary>
-    /// Asks the replica to hand its group's leadership to the one on <paramref name="target"/>. That takes one
-    /// election; until it is over, but not longer than an election timeout, writes are answered Busy.
-    /// <see cref="Leader"/> and <see cref="Status"/> show the outcome. Never throws.
+    /// Asks this replica to transfer leadership to the replica on <paramref name="target"/>. The transfer takes one
+    /// election. Meanwhile writes are answered Busy, for at most an election timeout. <see cref="Leader"/> and
+    /// <see cref="Status"/> show the outcome. Never throws.
     /// </summary>
     public Task<TransferStatus> TransferLeadershipAsync(NodeName target)
     {

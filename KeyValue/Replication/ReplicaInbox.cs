@@ -22,12 +22,12 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
     /// <summary>Requests that were not answered yet.</summary>
     public int WaitingRequests => Volatile.Read(ref _requests);
 
-    /// <summary>Bytes of those requests, and of peers' messages for the next turn.</summary>
+    /// <summary>The total size of the unanswered requests and of the queued messages from peers.</summary>
     public long WaitingBytes => Interlocked.Read(ref _requestBytes) + Interlocked.Read(ref _messageBytes);
 
     public void Post(ReplicaInput input) => TryPost(input, 0);
 
-    /// <summary>Adds a peer's message, or drops it if too much waits already.</summary>
+    /// <summary>Queues a message from a peer, or drops it if the inbox is full.</summary>
     public void PostOrDrop(PeerMessageInput input)
     {
         if (TryPost(input, input.SizeBytes)) return;
@@ -38,7 +38,7 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
     }
 
     /// <summary>
-    /// Adds an input. Returns false, and adds nothing, if that many bytes more would exceed the bound.
+    /// Queues an input. Returns false, and queues nothing, if its bytes would take the inbox over its limit.
     /// </summary>
     private bool TryPost(ReplicaInput input, long bytes)
     {
@@ -54,7 +54,9 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         return true;
     }
 
-    /// <summary>Takes the inputs of this turn; the list is the turn's own until <see cref="EndTurn"/>.</summary>
+    /// <summary>
+    /// Returns the queued inputs. The turn has exclusive use of the list until <see cref="EndTurn"/>.
+    /// </summary>
     public List<ReplicaInput> BeginTurn()
     {
         lock (_lock)
@@ -65,7 +67,7 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         }
     }
 
-    /// <summary>Schedules another turn if something came meanwhile.</summary>
+    /// <summary>Schedules another turn if new inputs arrived during this one.</summary>
     public void EndTurn()
     {
         lock (_lock)
@@ -79,7 +81,9 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         ScheduleTurn();
     }
 
-    /// <summary>Counts a caller's request. Returns false, and counts nothing, if too many wait already.</summary>
+    /// <summary>
+    /// Counts a caller's request as pending. Returns false, and counts nothing, if too many are pending already.
+    /// </summary>
     public bool TryAdmit(in GroupRequest request)
     {
         int requests = Interlocked.Increment(ref _requests);
@@ -96,7 +100,7 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         Interlocked.Add(ref _requestBytes, request.Batch.Length);
     }
 
-    /// <summary>A request was answered.</summary>
+    /// <summary>Stops counting a request as pending, once it has been answered.</summary>
     public void Release(in GroupRequest request)
     {
         Interlocked.Decrement(ref _requests);

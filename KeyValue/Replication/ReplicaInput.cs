@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>One thing that happened to a replica, waiting in its inbox for the replica's turn.</summary>
+/// <summary>An event that waits in a replica's inbox until the replica's next turn processes it.</summary>
 internal abstract class ReplicaInput
 {
     public abstract void Apply(Replica replica);
@@ -41,7 +41,7 @@ internal sealed class TickInput : ReplicaInput
     public override void Apply(Replica replica) => replica.OnTick();
 }
 
-/// <summary>A node that a silent replica watches is suspected, came back or was started anew.</summary>
+/// <summary>Tells a silent replica that a node it watches seems to be down, has come back, or has restarted.</summary>
 internal sealed class NodeChangedInput : ReplicaInput
 {
     public static readonly NodeChangedInput Instance = new();
@@ -111,10 +111,10 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
 
     public GroupRequest Request { get; } = request;
 
-    /// <summary>It comes from the node itself, not from a client.</summary>
+    /// <summary>Whether the request comes from the node itself rather than from a client.</summary>
     public bool IsOwn { get; } = isOwn;
 
-    /// <summary>Where a write was appended.</summary>
+    /// <summary>For a write, the log entry that holds it.</summary>
     public EntryId Entry { get; set; }
 
     public Task<GroupReply> Reply => _reply.Task;
@@ -123,12 +123,14 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
 
     public override void Abandon(Replica replica) => replica.Answer(this, GroupReply.Of(GroupReplyStatus.Unavailable));
 
-    /// <summary>False if it was answered before.</summary>
+    /// <summary>Sets the reply. Returns false if the request was already answered.</summary>
     public bool TryComplete(GroupReply reply) => _reply.TrySetResult(reply);
 }
 
 /// <summary>Brings the result of asynchronous work back into the replica's turn.</summary>
-/// <param name="evenIfStopped">The action releases something, and must run also when the replica has stopped.</param>
+/// <param name="evenIfStopped">
+/// Whether to run the action even if the replica has stopped, because it releases a resource.
+/// </param>
 internal sealed class ContinuationInput(Action<Replica> action, bool evenIfStopped = false) : ReplicaInput
 {
     public override void Apply(Replica replica) => action(replica);
@@ -139,5 +141,5 @@ internal sealed class ContinuationInput(Action<Replica> action, bool evenIfStopp
     }
 }
 
-/// <summary>A replica stops for good; the message says why.</summary>
+/// <summary>Thrown to stop a replica permanently. The message gives the reason.</summary>
 internal sealed class ReplicaStoppedException(string message, Exception? inner = null) : Exception(message, inner);

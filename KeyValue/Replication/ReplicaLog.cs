@@ -41,7 +41,7 @@ internal static partial class ReplicaLog
         EntryId last, string problem, TimeSpan wait, string reason);
 
     [LoggerMessage(28, LogLevel.Warning,
-        "{Node} {Group} {Replica}: {Count} messages of peers dropped so far: more than {Bound} bytes of them waited")]
+        "{Node} {Group} {Replica}: {Count} messages from peers dropped so far: the inbox exceeded {Bound} bytes")]
     public static partial void Dropped(ILogger logger, NodeName node, GroupId group, ReplicaId replica, long count,
         long bound);
 
@@ -50,7 +50,7 @@ internal static partial class ReplicaLog
         GroupDescriptor left, GroupDescriptor right);
 
     [LoggerMessage(56, LogLevel.Information,
-        "{Node} {Group} {Replica}: frozen at {Index}: in {Merge}, {Target} is to take it over")]
+        "{Node} {Group} {Replica}: frozen at {Index} for {Merge}, waiting for {Target} to take it over")]
     public static partial void Frozen(ILogger logger, NodeName node, GroupId group, ReplicaId replica, LogIndex index,
         MergeId merge, GroupId target);
 
@@ -65,9 +65,9 @@ internal static partial class ReplicaLog
         EntryId last);
 
     [LoggerMessage(150, LogLevel.Error,
-        "{Node} {Group}: the data of the replica on {Other} differs from the majority's; removing it, to fill a new one")]
+        "{Node} {Group}: the data of the replica on {Other} differs from the majority's; removing it for replacement")]
     public static partial void RemovingOutvoted(ILogger logger, NodeName node, GroupId group, NodeName other);
 
-    [LoggerMessage(151, LogLevel.Error, "{Node} {Group}: the replicas' data differs at {Index}; `check` says more")]
+    [LoggerMessage(151, LogLevel.Error, "{Node} {Group}: the replicas' data differs at {Index}; see `check`")]
     public static partial void DigestsDiffer(ILogger logger, NodeName node, GroupId group, LogIndex index);
 }

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Serves the steps of backups and comparisons. Belongs to the replica's turn.</summary>
+/// <summary>Serves the steps of backups and comparisons. Used only within the replica's turn.</summary>
 internal sealed class ReplicaMaintenance(Replica replica)
 {
     public WriteHold Hold { get; } = new(replica);
@@ -9,7 +9,10 @@ internal sealed class ReplicaMaintenance(Replica replica)
 
     public DigestExchange Digests { get; } = new(replica);
 
-    /// <summary>Whether this replica leads a group in which all replicas understand notes.</summary>
+    /// <summary>
+    /// Whether this replica leads and the group's feature level supports notes, the log entries that tell all replicas
+    /// to pin or compare their state.
+    /// </summary>
     public bool CanPropose => replica.CanPropose && replica.State.Level.Number >= FeatureLevel.Versions;
 
     public void OnRequest(RequestInput input)
@@ -20,7 +23,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
         }
         else if (!CanPropose)
         {
-            // The leader of a silent group may be gone.
+            // Wake up, because a silent group may have lost its leader without noticing.
             replica.Core.Wake(replica.Now);
             replica.SendElsewhere(input);
         }
@@ -46,7 +49,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
         Images.DropAll();
     }
 
-    /// <summary>The answer, if it needs no entry in the log.</summary>
+    /// <summary>Returns the answer if it can be given without appending a log entry; otherwise null.</summary>
     private GroupReply? FindAnswer(MaintenanceRequest request) => request.Step switch
     {
         MaintenanceStep.Locate => Answer(replica.State.Descriptor.Encode()),
@@ -57,8 +60,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
     };
 
     /// <summary>
-    /// Proposes a note and answers once it is applied. An image may be missing only because its entry is not applied
-    /// yet; after the note, that is ruled out.
+    /// Proposes a note and answers once it is applied. All earlier entries are applied by then too, so an image that is
+    /// still missing is really gone, not just waiting for its entry.
     /// </summary>
     private async Task ProposeAndAnswerAsync(RequestInput input, MaintenanceRequest request)
     {

@@ -36,11 +36,13 @@ public sealed record ReplicaOptions
     /// </summary>
     public int SnapshotChunkBytes { get; init; } = 256 << 10;
 
-    /// <summary>Most bytes of snapshots that a node sends in a second, to all others together. Default 64 MiB; at least
-    /// 64 KiB.</summary>
+    /// <summary>
+    /// The maximum number of snapshot bytes that a node sends per second, across all peers. Default 64 MiB; at least 64
+    /// KiB.
+    /// </summary>
     public long SnapshotBytesPerSecond { get; init; } = 64 << 20;
 
-    /// <summary>How long a snapshot's sender waits before it sends a part again. Default 1 s.</summary>
+    /// <summary>How long the sender of a snapshot waits before it resends a chunk. Default 1 s.</summary>
     public TimeSpan SnapshotRetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -69,7 +71,7 @@ public sealed record ReplicaOptions
     /// <summary>Whether writes are refused while this node's disk is nearly full. Default true.</summary>
     public bool GuardsSpace { get; init; } = true;
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

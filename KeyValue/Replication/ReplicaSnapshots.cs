@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A replica's work on snapshots: taking its own, sending them, and receiving the leader's. Belongs to the replica's
-/// turn, but any thread may read <see cref="Problem"/>.
+/// A replica's work on snapshots: taking its own, sending them, and receiving the leader's. Used only within the
+/// replica's turn, but any thread may read <see cref="Problem"/>.
 /// </summary>
 internal sealed class ReplicaSnapshots(Replica replica, TaskScheduler scheduler, bool isSplitOff)
 {
@@ -14,7 +14,9 @@ internal sealed class ReplicaSnapshots(Replica replica, TaskScheduler scheduler,
 
     public SnapshotReceiver Receiver { get; } = new(replica);
 
-    /// <summary>The split-off replicas whose first snapshots this replica's snapshots must wait for.</summary>
+    /// <summary>
+    /// The replicas split off from this one. This replica takes no snapshot until each of them has its own.
+    /// </summary>
     public SplitOffReplicas SplitOff { get; } = new(replica);
 
     public string? Problem => Taking.Problem ?? Receiver.Problem;

@@ -7,12 +7,15 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="IsDue">Whether the log is long enough for a snapshot even if space is not short.</param>
 internal readonly record struct ReplicaSpace(long StateBytes, long SnapshotBytes, long LogBytes, bool IsDue)
 {
-    /// <summary>By how much the next snapshot will be longer than the last.</summary>
+    /// <summary>How much larger the next snapshot will be than the last one.</summary>
     public long GrowthBytes => Math.Max(0, StateBytes - SnapshotBytes);
 
-    /// <summary>The room that a snapshot would make, given that its growth is reserved already.</summary>
+    /// <summary>
+    /// The space that taking a snapshot would free. Growth of the snapshot is not subtracted, because space for it is
+    /// already reserved.
+    /// </summary>
     public long GainBytes => LogBytes + Math.Max(0, SnapshotBytes - StateBytes);
 
-    /// <summary>Whether that room is worth writing the whole state.</summary>
+    /// <summary>Whether a snapshot would free enough space to justify writing the whole state.</summary>
     public bool IsWorthShrinking => GainBytes >= Math.Max(16 << 10, StateBytes / 16);
 }

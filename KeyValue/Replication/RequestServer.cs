@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Serves callers' batches: checks and proposes writes, answers them when they are applied, and serves reads. Belongs
-/// to the replica's turn.
+/// Serves callers' batches: checks and proposes writes, answers them when they are applied, and serves reads. Used only
+/// within the replica's turn.
 /// </summary>
 internal sealed class RequestServer(
     Replica replica, ReplicaInbox inbox, GroupClock clock, ChangeKeeper changes, LeaderReport report,
@@ -76,14 +76,14 @@ internal sealed class RequestServer(
         replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.LeaderNode));
     }
 
-    /// <summary>Proposes an operation that only a leader itself may ask for.</summary>
+    /// <summary>Proposes an operation that only the leader may issue, never a client.</summary>
     public Task<GroupReply> ProposeOwn(byte[] operation)
     {
         var batch = new CommandBatchWriter();
         batch.AddUnsessioned(operation);
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
-        // A split or a merge passes on deadlines relative to the time in the log, so that time must be current.
+        // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
         bool needsTime = State.Level.Number >= FeatureLevel.Versions && (State.SessionCount > 0 || clock.HasDeadlines);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
@@ -124,12 +124,12 @@ internal sealed class RequestServer(
         ReadOnlyMemory<byte> batch = request.Request.Batch;
         if (Core.Role != Role.Leader || replica.IsStalled)
         {
-            // The caller may have found no leader on any node. Wake up, to notice if the leader is gone.
+            // The caller may have tried every node without finding a leader. Wake up to detect a lost leader.
             Core.Wake(replica.Now);
             replica.SendElsewhere(request);
             return;
         }
-        // A backup holds writes until it has reached all leaders. A held write returns here afterwards.
+        // Writes are held back until a backup has reached all leaders. A held write then comes through here again.
         if (replica.Maintenance.Hold.TryHold(request)) return;
         if (!request.IsOwn && !MayPropose(batch.Span, request.Request.Kind))
         {
@@ -206,7 +206,9 @@ internal sealed class RequestServer(
         return false;
     }
 
-    /// <summary>Whether a batch sets deadlines but the current time cannot be logged ahead of it.</summary>
+    /// <summary>
+    /// Whether a batch sets deadlines but the current time cannot be written to the log before the batch.
+    /// </summary>
     private bool LacksTime(ReadOnlySpan<byte> batch)
     {
         if (State.Level.Number < FeatureLevel.Versions || replica.Faults.Has(FaultPoint.DeadlineFromOldTime))
@@ -218,12 +220,13 @@ internal sealed class RequestServer(
     }
 
     /// <summary>
-    /// There is no lease on storage that another process can take over, since every read must confirm ownership.
+    /// Whether this leader may serve reads under its lease. Always false if another process can take over the storage,
+    /// because every read must then confirm that this node still owns it.
     /// </summary>
     private bool HasLease() => !replica.Host.Storage.NeedsConfirming && replica.Storage.IsCurrent
         && !replica.IsStalled && Core.HasLease(replica.Now);
 
-    /// <param name="batch">Well formed.</param>
+    /// <param name="batch">A batch that is known to be well formed.</param>
     private void SampleWrite(ReadOnlySpan<byte> batch)
     {
         var commands = new CommandBatchReader(batch);
@@ -231,7 +234,7 @@ internal sealed class RequestServer(
         report.AddKey(ParsedOperation.Parse(commands.Operation, State.Limits, out _).FirstKey(State.Limits));
     }
 
-    /// <param name="batch">Well formed.</param>
+    /// <param name="batch">A batch that is known to be well formed.</param>
     private void SampleRead(ReadOnlySpan<byte> batch)
     {
         var reads = new ReadBatchReader(batch);

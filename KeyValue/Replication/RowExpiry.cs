@@ -3,16 +3,18 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Removes rows whose deadline has come. The leader proposes it, and every replica removes the same rows at the same entry.
-/// Belongs to the replica's turn.
+/// Removes expired rows. The leader proposes the removal, so every replica removes the same rows at the same entry.
+/// Used only within the replica's turn.
 /// </summary>
 internal sealed class RowExpiry(Replica replica, GroupClock clock)
 {
-    /// <summary>Rows that one entry removes, which takes about a millisecond. The next entry follows when it is applied, so
-    /// that other entries come between them.</summary>
+    /// <summary>
+    /// The maximum number of rows that one entry removes, about a millisecond of work. The next removal is proposed
+    /// only after the previous one is applied, so that other entries can get in between.
+    /// </summary>
     internal const int MostRows = 1000;
 
-    // The entry that removes rows at present.
+    // The removal entry that is currently in flight.
     private EntryId? _underWay;
 
     /// <summary>Rows with a deadline at or before this group time may be removed.</summary>
@@ -33,7 +35,7 @@ internal sealed class RowExpiry(Replica replica, GroupClock clock)
         }
     }
 
-    /// <summary>Whether rows are to be removed now and this replica is the one to propose it.</summary>
+    /// <summary>Whether expired rows need removing now and this replica, as leader, must propose the removal.</summary>
     private bool IsDue => clock.IsLeading && !replica.State.IsFrozen && replica.State.HasRemovable(DueUntil);
 
     public void Propose()

@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Lets the group fall silent when nobody asks anything of it, and watches the nodes whose failure must wake it.
-/// Belongs to the replica's turn, but any thread may use <see cref="IsAsleep"/> and <see cref="SetTicking"/>.
+/// Lets an idle group fall silent, which means that it sends no messages and needs no ticks. Also watches the nodes
+/// whose failure must wake the group. Used only within the replica's turn, but any thread may use
+/// <see cref="IsAsleep"/> and <see cref="SetTicking"/>.
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
@@ -27,7 +28,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         if (_lastAskedAt < replica.Now + more) _lastAskedAt = replica.Now + more;
     }
 
-    /// <summary>Makes a leader offer silence after a while without requests.</summary>
+    /// <summary>After a while without requests, makes the leader ask its followers to fall silent.</summary>
     public void OfferSilence()
     {
         RaftNode core = replica.Core;
@@ -39,8 +40,8 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     }
 
     /// <summary>
-    /// Called after each turn. A silent follower watches its leader's node. A silent leader watches absent nodes, and
-    /// sets an alarm for the next row, watch or comparison that falls due.
+    /// Called after each turn. A silent follower watches its leader's node. A silent leader watches the nodes of absent
+    /// members, and sets an alarm for the next row expiry, watch timeout or digest comparison.
     /// </summary>
     public void Update()
     {

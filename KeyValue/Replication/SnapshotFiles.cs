@@ -33,8 +33,8 @@ internal static class SnapshotFiles
         return decoder.Complete();
     }
 
-    /// <summary>Writes a state to a new snapshot file, which no record names yet.</summary>
-    /// <exception cref="DiskException">It could not be written and is gone.</exception>
+    /// <summary>Writes a state to a new snapshot file. The file is not recorded in the log yet.</summary>
+    /// <exception cref="DiskException">The file could not be written and was discarded.</exception>
     public static async Task<SnapshotFile> WriteAsync(IReplicaStorage storage, GroupStateSnapshot state, EntryId last)
     {
         var encoder = new GroupStateEncoder(state);

@@ -1,7 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Spreads the snapshots a node sends over time, so that they leave room for everything else. Any thread may
-/// call it.</summary>
+/// <summary>
+/// Limits the rate at which a node sends snapshots, so that they leave bandwidth for other traffic. Thread-safe.
+/// </summary>
 internal sealed class SnapshotPace(long bytesPerSecond)
 {
     // The allowed burst. Ticks are infrequent, and a small snapshot should not wait for one.

@@ -4,8 +4,10 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Receives a snapshot from the leader, and holds its state until the core decides whether it replaces the
-/// replica's own. Raft §7. Belongs to the replica's turn.</summary>
+/// <summary>
+/// Receives a snapshot from the leader, and holds the decoded state until the core decides whether to install it.
+/// Raft §7. Used only within the replica's turn.
+/// </summary>
 internal sealed class SnapshotReceiver(Replica replica)
 {
     private readonly SnapshotTrouble _trouble = new();
@@ -13,21 +15,23 @@ internal sealed class SnapshotReceiver(Replica replica)
 
     public bool IsIdle => _receiving is null;
 
-    /// <summary>Why the leader's last snapshot could not be written; null if it could. Any thread may ask.</summary>
+    /// <summary>
+    /// Why the leader's last snapshot could not be written; null if it was written. Any thread may read this.
+    /// </summary>
     public string? Problem => _trouble.Problem;
 
     public void OnChunk(ReplicaId from, SnapshotChunk chunk)
     {
         RaftNode core = replica.Core;
-        // Only the core learns terms and leaders, from heartbeats. A chunk with another term or leader is late or
-        // early, and is resent if needed.
+        // The core learns of new terms and leaders from heartbeats, never from chunks. A chunk with a different term or
+        // leader came too late or too early, and is resent if needed.
         if (chunk.Term != core.Term || from != core.Leader) return;
-        // A whole snapshot waits for the core's decision in this very turn.
+        // A complete snapshot is already waiting for the core, which decides on it in this turn.
         if (_receiving is { State: not null }) return;
         if (chunk.Snapshot.Index <= core.CommitIndex && !replica.Faults.Has(FaultPoint.SnapshotOverNewerState))
         {
             Acknowledge(from, chunk, chunk.TotalBytes);
-            // The core already has these entries and only replies, so the configuration does not matter.
+            // The core already has these entries and will only send a reply, so it ignores the configuration argument.
             Offer(from, chunk.Term, chunk.Snapshot, core.Configuration);
             return;
         }
@@ -42,8 +46,8 @@ internal sealed class SnapshotReceiver(Replica replica)
     }
 
     /// <summary>
-    /// The core took the snapshot. Returns its state, which replaces the replica's; the snapshot's record goes into the
-    /// write that follows.
+    /// Called when the core has accepted the snapshot. Returns the snapshot's state, which replaces the replica's
+    /// state. The next write to storage records the snapshot.
     /// </summary>
     public GroupState Adopt(EntryId snapshot)
     {
@@ -57,7 +61,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         return state;
     }
 
-    /// <summary>Drops a whole snapshot that was offered and not adopted: the core had no use for it.</summary>
+    /// <summary>Discards a complete snapshot that was offered to the core but not accepted.</summary>
     public void DropRefused()
     {
         if (_receiving is { State: not null, IsWorking: false } refused) End(refused);
@@ -162,7 +166,10 @@ internal sealed class SnapshotReceiver(Replica replica)
         End(receiving);
     }
 
-    /// <summary>The log ends before the snapshot, so this replica stays behind until the disk has room.</summary>
+    /// <summary>
+    /// Called when a chunk could not be written. This replica cannot catch up without the snapshot, so it stays behind
+    /// until the disk has room.
+    /// </summary>
     private void OnPartNotWritten(SnapshotReceiving receiving, SnapshotChunk chunk, string reason)
     {
         replica.Snapshots.NoteTrouble(_trouble, receiving.Snapshot, "cannot catch up by a snapshot", reason);
@@ -170,7 +177,8 @@ internal sealed class SnapshotReceiver(Replica replica)
     }
 
     /// <summary>
-    /// The file is whole, or not needed: the core decides whether to take it, and answers the leader.
+    /// Offers the snapshot to the core, once the file is complete or turns out not to be needed. The core decides
+    /// whether to install it, and answers the leader.
     /// </summary>
     private void Offer(ReplicaId from, Term term, EntryId snapshot, Configuration configuration) =>
         replica.Core.Step(from, new InstallSnapshot(term, snapshot, configuration), replica.Now);

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Sends snapshots to followers that need entries which the log does not hold any more: one part at a time to each.
-/// Belongs to the replica's turn.
+/// Sends snapshots to followers that need entries which are no longer in the log. Each follower has one chunk in flight
+/// at a time. Used only within the replica's turn.
 /// </summary>
 internal sealed class SnapshotSender(Replica replica)
 {
@@ -37,7 +37,9 @@ internal sealed class SnapshotSender(Replica replica)
         foreach (ReplicaId follower in _awaiting.ToArray()) Start(follower);
     }
 
-    /// <summary>There will be no snapshot this time; the followers' next answers start another attempt.</summary>
+    /// <summary>
+    /// Called when the awaited snapshot could not be taken. The followers' next replies trigger another attempt.
+    /// </summary>
     public void EndAwaiting()
     {
         foreach (ReplicaId follower in _awaiting) replica.Core.ReportSnapshotEnded(follower, replica.Now);
@@ -53,9 +55,9 @@ internal sealed class SnapshotSender(Replica replica)
             Fail(sending, "the follower cannot take it");
             return;
         }
-        // A duplicate or late acknowledgement asks for what is already on its way. A receiver that restarted asks for
-        // the start. A receiver that kept bytes of an earlier attempt may ask for more than the next part: the checksum
-        // of the whole file decides.
+        // Ignore a duplicate or late acknowledgement, which asks for bytes that were already sent. A receiver that
+        // restarted asks for offset 0. A receiver that kept bytes from an earlier attempt may skip ahead, which is safe
+        // because it verifies the checksum of the whole file.
         bool advances = sending.Outstanding is { } part && reply.NextOffsetBytes > part.OffsetBytes
             && reply.NextOffsetBytes <= sending.File.LengthBytes;
         bool restarts = reply.NextOffsetBytes == 0 && sending.OffsetBytes > 0 && !sending.IsReading;

@@ -3,8 +3,9 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Takes snapshots of the replica's own state, and then shortens its log. Raft §7. Belongs to the replica's
-/// turn.</summary>
+/// <summary>
+/// Takes snapshots of the replica's own state, and then shortens its log. Raft §7. Used only within the replica's turn.
+/// </summary>
 internal sealed class SnapshotTaking
 {
     private readonly Replica _replica;
@@ -16,10 +17,10 @@ internal sealed class SnapshotTaking
     private long _logBytesAtSnapshot;
     private long _lengthBytes;
 
-    // What the node was told last of the log bytes kept in memory.
+    // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
 
-    // About how long a snapshot of the present state would be.
+    // The estimated size of a snapshot of the current state.
     private long _stateBytes;
 
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
@@ -28,24 +29,28 @@ internal sealed class SnapshotTaking
         _scheduler = scheduler;
         IsSplitOff = isSplitOff;
         _lengthBytes = replica.Storage.Snapshot?.LengthBytes ?? 0;
-        // Otherwise groups that are written alike would all take their snapshots at the same moment, on all nodes.
+        // Start at a random offset. Otherwise groups with similar write rates would all take their snapshots at the
+        // same moment, on all nodes.
         _logBytesAtSnapshot = -(long)(replica.Host.NextRandom() % (ulong)replica.Options.SnapshotLogBytes);
     }
 
     /// <summary>
-    /// The replica began by a split, with a state that only the log of the replica it was split from holds: it takes a
-    /// snapshot as soon as it can.
+    /// Whether this replica was created by a split and its initial state still exists only in the parent replica's log.
+    /// If so, it takes a snapshot as soon as it can.
     /// </summary>
     public bool IsSplitOff { get; private set; }
 
     public bool IsUnderWay { get; private set; }
 
-    /// <summary>Why the last snapshot could not be written; null if it could. Any thread may ask.</summary>
+    /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
 
     public bool MustWait => _trouble.MustWait(_replica.Now);
 
-    /// <summary>Any thread may ask. The numbers may then come from different turns.</summary>
+    /// <summary>
+    /// The replica's disk usage. Any thread may read this, but outside a turn the numbers may come from different
+    /// turns.
+    /// </summary>
     public ReplicaSpace Space
     {
         get
@@ -59,12 +64,14 @@ internal sealed class SnapshotTaking
     /// <summary>The growth of the log, in payload bytes, that justifies a snapshot.</summary>
     private long LogBytesToCover => Math.Max(_replica.Options.SnapshotLogBytes, _lengthBytes / 2);
 
-    /// <summary>The same, while all logs of the node together are long.</summary>
+    /// <summary>
+    /// The log growth that justifies a snapshot while the node's logs together exceed their memory limit.
+    /// </summary>
     private long ShareToCover => Math.Max(_replica.Host.LogBytesShare, _lengthBytes / 2);
 
     public void NoteApplied(long payloadBytes) => _logBytesApplied += payloadBytes;
 
-    /// <summary>The leader's snapshot took the place of the replica's state.</summary>
+    /// <summary>Called after a snapshot from the leader has replaced the replica's state.</summary>
     public void NoteInstalled(long lengthBytes)
     {
         _lengthBytes = lengthBytes;
@@ -112,19 +119,19 @@ internal sealed class SnapshotTaking
     private bool IsLogLong()
     {
         long growth = _logBytesApplied - _logBytesAtSnapshot;
-        // Restored rows take as much space in a snapshot as in the log.
+        // Do not count restored rows: they take as much space in a snapshot as in the log, so nothing would be freed.
         return growth - _replica.State.LoadedBytes >= LogBytesToCover
             || (_replica.Host.HasLongLogs && growth >= ShareToCover && _replica.Core.LogBytes > ShareToCover);
     }
 
     private async Task TakeAsync(GroupStateSnapshot state, EntryId last, long logBytes)
     {
-        // Leaves the turn, so that building the snapshot never delays it.
+        // Continue in a separate task, so that building the snapshot never delays the replica's turn.
         await Task.Factory.StartNew(static () => { }, CancellationToken.None, TaskCreationOptions.None, _scheduler);
         try
         {
             if (await WriteAsync(state, last) is not { } file) return;
-            // A failure from here on is the log's, and final.
+            // From here on, a failure means that the log has failed, which is fatal.
             await _replica.Storage.RecordSnapshotAsync(file);
             _replica.Post(new ContinuationInput(_ => OnTaken(file, logBytes)));
         }
@@ -141,15 +148,17 @@ internal sealed class SnapshotTaking
         }
     }
 
-    /// <summary>Returns null if the disk did not take the file: no record names it, so nothing durable depends on
-    /// it.</summary>
+    /// <summary>
+    /// Writes the snapshot file, or returns null if the disk refused it. That is safe, because the file is not recorded
+    /// in the log yet and nothing durable depends on it.
+    /// </summary>
     private async Task<SnapshotFile?> WriteAsync(GroupStateSnapshot state, EntryId last)
     {
         try
         {
             return await SnapshotFiles.WriteAsync(_replica.Storage, state, last);
         }
-        // A flush that failed is as final for a snapshot as for the log.
+        // A failed flush is not caught here: it is fatal for a snapshot, just as it is for the log.
         catch (DiskException e) when (e.Failure is DiskFailure.Full or DiskFailure.InUse)
         {
             _replica.Post(new ContinuationInput(_ => OnNotWritten(last, e.Message)));
@@ -158,13 +167,14 @@ internal sealed class SnapshotTaking
     }
 
     /// <summary>
-    /// The log grows on meanwhile, and keeps everything safe for as long as the disk has room for it.
+    /// Called when a snapshot could not be written. No data is at risk, because the log keeps growing for as long as
+    /// the disk has room.
     /// </summary>
     private void OnNotWritten(EntryId last, string reason)
     {
         IsUnderWay = false;
         _replica.Snapshots.Sender.EndAwaiting();
-        // Meanwhile the leader may have sent a newer one.
+        // The leader may have sent a newer snapshot in the meantime.
         if (_replica.Storage.Snapshot is { } newer && newer.Last.Index >= last.Index) return;
         _replica.Snapshots.NoteTrouble(_trouble, last, "could write no snapshot, so its log grows", reason);
     }
@@ -189,7 +199,9 @@ internal sealed class SnapshotTaking
         ReplicaLog.SnapshotEnded(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, reason);
     }
 
-    /// <summary>A snapshot of its own is durable: the state that it began with is not needed any more.</summary>
+    /// <summary>
+    /// Releases the initial state from a split, now that the replica has a durable snapshot of its own.
+    /// </summary>
     private void ForgetBase()
     {
         if (!IsSplitOff) return;
@@ -198,8 +210,8 @@ internal sealed class SnapshotTaking
     }
 
     /// <summary>
-    /// A leader keeps in memory what its followers still need, up to a bound, so that a follower that is a little
-    /// behind needs no snapshot.
+    /// Drops entries from the in-memory log. A leader keeps the entries that its followers still need, up to a limit,
+    /// so that a follower that is slightly behind needs no snapshot.
     /// </summary>
     private void CompactLog(LogIndex upTo)
     {

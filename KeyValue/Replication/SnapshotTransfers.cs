@@ -3,8 +3,9 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A snapshot on its way to one follower: one part outstanding at a time. Driven by the replica's
-/// turn.</summary>
+/// <summary>
+/// A snapshot being sent to one follower, with one chunk in flight at a time. Driven by the replica's turn.
+/// </summary>
 internal sealed class SnapshotSending(ReplicaId to, Term term, SnapshotFile file)
 {
     public ReplicaId To { get; } = to;
@@ -16,13 +17,13 @@ internal sealed class SnapshotSending(ReplicaId to, Term term, SnapshotFile file
     /// <summary>Null until the file is open.</summary>
     public ISnapshotReader? Reader { get; set; }
 
-    /// <summary>Where the part outstanding starts; everything before it is acknowledged.</summary>
+    /// <summary>The offset of the outstanding chunk. Everything before it is acknowledged.</summary>
     public long OffsetBytes { get; set; }
 
-    /// <summary>The part outstanding, kept to be sent again; null while it is read from disk.</summary>
+    /// <summary>The outstanding chunk, kept for resending; null while it is being read from disk.</summary>
     public SnapshotChunk? Outstanding { get; set; }
 
-    /// <summary>When the part outstanding was sent last; null if it was not yet.</summary>
+    /// <summary>When the outstanding chunk was last sent; null if it has not been sent yet.</summary>
     public TimeSpan? SentAt { get; set; }
 
     /// <summary>When the follower last acknowledged something new.</summary>
@@ -59,7 +60,7 @@ internal sealed class SnapshotReceiving(ReplicaId from, SnapshotChunk first, Gro
 
     public bool IsEnded { get; set; }
 
-    /// <summary>The state, once the file is whole.</summary>
+    /// <summary>The decoded state, once the file is complete.</summary>
     public GroupState? State { get; set; }
 
     /// <summary>The group's configuration as of the snapshot, once the file is complete.</summary>

@@ -16,7 +16,7 @@ internal sealed class SnapshotTrouble
     /// <summary>Why the last try failed; null if it succeeded. Any thread may read it.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The last entry of the snapshot that failed last.</summary>
+    /// <summary>The last entry covered by the most recent failed snapshot.</summary>
     public EntryId Last { get; private set; }
 
     public bool MustWait(TimeSpan now) => _problem is not null && now < _retryAt;

@@ -24,6 +24,6 @@ public enum SplitStatus
 }
 
 /// <summary>A replica's answer to a request to split.</summary>
-/// <param name="Key">The first key of the new group, as far as one was found.</param>
+/// <param name="Key">The first key of the new group, if a split key was found.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SplitAnswer(SplitStatus Status, ReadOnlyMemory<byte> Key = default, string? Reason = null);

@@ -44,7 +44,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
         if (replica.State.Merges.Frozen is { } frozen) return $"{frozen.Target} is about to take {group} over.";
         if (replica.State.Merges.Incoming is { } incoming)
             return $"{group} is about to take {incoming.Source.Group} over.";
-        if (key is null) return $"{group} has no key with others below it.";
+        if (key is null) return $"{group} has no key at which it could be split.";
         if (key.AsSpan().SequenceEqual(now.Start)) return $"The key is where {group} begins already.";
         if (!replica.State.CanSplitAt(key)) return $"The key is not one of {now}.";
         if (key.Length > replica.State.Limits.MaxKeyBytes) return "The key is larger than keys may be.";

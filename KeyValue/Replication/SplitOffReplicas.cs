@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The replicas on this node of groups that were split off from this one. Their first state is in no file but this
-/// replica's log, so until they have snapshots of their own, this replica neither shortens its log, nor takes a
-/// snapshot from its leader, nor leaves. Belongs to the replica's turn.
+/// Tracks this node's replicas of the groups that were split off from this group. On disk, their initial state exists
+/// only in this replica's log. Until they have snapshots of their own, this replica therefore must not compact its log,
+/// install a snapshot from its leader, or delete itself. Used only within the replica's turn.
 /// </summary>
 internal sealed class SplitOffReplicas(Replica replica)
 {
@@ -13,8 +13,10 @@ internal sealed class SplitOffReplicas(Replica replica)
     private readonly List<(GroupId Group, ReplicaId Id)> _started = [];
     private readonly List<GroupStateSnapshot> _toStart = [];
 
-    /// <summary>An entry split off a group. Its replica starts once this entry is sure to be applied again after a
-    /// restart.</summary>
+    /// <summary>
+    /// Called when an entry has split off a group. Persists the commit index before the new replica starts, so that the
+    /// split is certain to be applied again after a restart.
+    /// </summary>
     public void Add(GroupStateSnapshot start)
     {
         _toStart.Add(start);
@@ -22,14 +24,15 @@ internal sealed class SplitOffReplicas(Replica replica)
     }
 
     /// <summary>
-    /// Starts the new replicas. This turn's writes are already queued in the node's log, ahead of anything they write.
+    /// Starts the new replicas. This turn's writes are already queued in the node's log, so they precede anything that
+    /// the new replicas write.
     /// </summary>
     public void Start()
     {
         foreach (GroupStateSnapshot start in _toStart)
         {
-            // The new group has no replica here if this one is no member, because it was created by mistake or is about
-            // to leave.
+            // The new group gets no replica here if this replica is not a member of the parent group. That happens if
+            // this replica was created by mistake or is about to leave.
             if (ReplicaHere(start.Descriptor) is not { } id) continue;
             GroupId group = start.Descriptor.Group;
             if (!replica.Host.IsSettled(group, id)) _started.Add((group, id));

@@ -4,26 +4,30 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Checks that the replica's storage answers in time, and that no other process has taken it over. Belongs to the
+/// Checks that the replica's storage answers in time, and that no other process has taken it over. Used only within the
 /// replica's turn.
 /// </summary>
 /// <remarks>
-/// If a takeover is possible, the replica waits for a check before it claims that it still leads or still follows its
-/// leader. Other promises need no check: they rest on a fenced write, and sending one late is like a network delay.
+/// If another process can take over the storage, the replica confirms its ownership before it claims that it still
+/// leads or still follows its leader. Other messages, such as votes, need no check. They follow a write that would have
+/// failed after a takeover, and sending them late is no different from a network delay.
 /// </remarks>
 internal sealed class StorageWatch(Replica replica)
 {
-    // The newest reply to each leader. It makes earlier replies unnecessary.
+    // Replies that wait for the ownership check. Only the newest per leader is kept, as it supersedes earlier ones.
     private readonly List<OutboundMessage> _replies = [];
 
-    // The newest round that this leader has not confirmed itself; 0 if there is none.
+    // The newest round in which this leader may count itself only after the ownership check; 0 if there is none.
     private ulong _round;
     private bool _isAsking;
 
     /// <summary>Says what is wrong with the disk; null while it answers in time.</summary>
     public string? Stall { get; private set; }
 
-    /// <summary>Makes a leader step down if its disk hangs. Its heartbeats would otherwise hold up the group.</summary>
+    /// <summary>
+    /// Makes a leader step down if its disk hangs. Otherwise its heartbeats would keep the group from electing a
+    /// working leader.
+    /// </summary>
     public void Tick()
     {
         string? stall = replica.Host.DescribeStall();
@@ -42,7 +46,10 @@ internal sealed class StorageWatch(Replica replica)
 
     public void HoldRound(ulong round) => _round = round;
 
-    /// <summary>Starts one check for all held replies and rounds. Later ones wait for the next check.</summary>
+    /// <summary>
+    /// Starts one ownership check for all replies and rounds that are waiting. Any that are added later wait for the
+    /// next check.
+    /// </summary>
     public void Ask()
     {
         if (_isAsking || replica.StopReason is not null) return;
@@ -62,8 +69,8 @@ internal sealed class StorageWatch(Replica replica)
         {
             await replica.Host.Storage.ConfirmAsync();
         }
-        // The replica's next turn finds out what is wrong with the storage, and says so. The leader's next round asks
-        // again.
+        // The replica's next turn detects and reports the storage problem. The leader's next round triggers another
+        // check.
         catch (Exception failure) when (failure is FencedException or IOException)
         {
             isConfirmed = false;

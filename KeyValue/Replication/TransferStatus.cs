@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransferStatus
 {
-    /// <summary>It began; whether the target wins is not known yet.</summary>
+    /// <summary>The transfer has started. It is not known yet whether the target will win the election.</summary>
     Started,
 
     /// <summary>The target leads already.</summary>

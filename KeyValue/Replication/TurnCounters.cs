@@ -2,7 +2,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Adds what a replica did to its node's counters, once per turn. Belongs to the replica's turn.</summary>
+/// <summary>
+/// Adds what a replica did to its node's counters, once per turn. Used only within the replica's turn.
+/// </summary>
 internal sealed class TurnCounters(StoreCounters counters)
 {
     private int _proposedBatches;

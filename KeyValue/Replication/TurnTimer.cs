@@ -1,7 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Runs an action in a replica's turn after a delay, even if the replica is silent or has stopped. Belongs to
-/// the replica's turn.</summary>
+/// <summary>
+/// Runs an action in a replica's turn after a delay, even if the replica is silent or has stopped. Used only within the
+/// replica's turn.
+/// </summary>
 internal sealed class TurnTimer(Replica replica)
 {
     private ITimer? _timer;
@@ -9,7 +11,7 @@ internal sealed class TurnTimer(Replica replica)
     // Identifies the current setting, because a cancelled timer may have posted its input already.
     private long _setting;
 
-    /// <summary>Replaces the action that waits.</summary>
+    /// <summary>Schedules an action, replacing any action that is still pending.</summary>
     public void Set(TimeSpan delay, Action action)
     {
         Cancel();

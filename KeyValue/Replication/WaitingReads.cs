@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Pending linearizable reads. They wait first for a read index (Raft §8), then until that index is applied. All reads
-/// of one turn share one index. Belongs to the replica's turn.
+/// of one turn share one index. Used only within the replica's turn.
 /// </summary>
 internal sealed class WaitingReads(Replica replica)
 {
@@ -52,7 +52,7 @@ internal sealed class WaitingReads(Replica replica)
             (LogIndex index, TimeSpan since, RequestInput request) = _forApply[i];
             if (index <= replica.Core.LastApplied || replica.Faults.Has(FaultPoint.ReadServedBeforeApplied))
                 replica.ServeRead(request);
-            // A replica that is far behind would keep its callers waiting for long; another one can serve them.
+            // This replica is far behind. Send the caller to another replica rather than keep it waiting.
             else if (replica.Now - since > 4 * replica.Options.ElectionTimeout) replica.SendElsewhere(request);
             else _forApply[kept++] = (index, since, request);
         }

@@ -3,11 +3,11 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Holds a leader's new writes back until a backup has reached all other leaders. Belongs to the replica's turn.
+/// Holds a leader's new writes back until a backup has reached all other leaders. Used only within the replica's turn.
 /// </summary>
 /// <remarks>
-/// The clock only limits how long writers wait; correctness does not depend on it. If the time runs out, the next write
-/// makes the hold invalid.
+/// The timer only limits how long writers wait; correctness does not depend on it. If it expires, writes resume, and
+/// the first of them invalidates the hold.
 /// </remarks>
 internal sealed class WriteHold(Replica replica)
 {
@@ -16,7 +16,7 @@ internal sealed class WriteHold(Replica replica)
     private readonly Queue<RequestInput> _held = new();
     private readonly TurnTimer _timer = new(replica);
 
-    // Invariant: set only while this leader has proposed no change since the hold for that image began.
+    // Invariant: non-null only if this leader has proposed no change since it began holding writes for this image.
     private (ulong Image, Term Term)? _unchanged;
 
     public bool IsOn { get; private set; }
@@ -33,8 +33,8 @@ internal sealed class WriteHold(Replica replica)
     }
 
     /// <summary>
-    /// Proposes to pin the image ahead of the held writes, and releases them. Returns false if the hold is no longer
-    /// valid. The entry commits only if no other leader has committed an entry before it.
+    /// Proposes the entry that pins the backup's image, then releases the held writes. Returns false if the hold is no
+    /// longer valid. The entry commits only if no other leader has committed an entry before it.
     /// </summary>
     public bool End(ulong image)
     {
