@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Bounds one attempt to reach a group, without leaving the caller's scheduler.</summary>
+/// <summary>Puts a time limit on one attempt to reach a group, without leaving the caller's scheduler.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Attempt
 {

@@ -16,7 +16,7 @@ public sealed class GroupComparison
 
     public LogIndex Index { get; }
 
-    /// <summary>The digest that most of the voters have; null if there is none.</summary>
+    /// <summary>The digest shared by a majority of the voters; null if there is none.</summary>
     public ulong? Majority
     {
         get
@@ -37,12 +37,17 @@ public sealed class GroupComparison
     /// <summary>The replicas whose digest is not known.</summary>
     public IEnumerable<ReplicaPlacement> Missing => Descriptor.Replicas.Where(replica => DigestOf(replica.Id) is null);
 
-    /// <summary>In a decoded report: whether a missing replica is on a node that seems to be up.</summary>
+    /// <summary>
+    /// Whether a replica whose digest is missing is on a node that seems to be up. Set only on a decoded instance.
+    /// </summary>
     internal bool ExpectsMore { get; private init; }
 
     public ulong? DigestOf(ReplicaId replica) => _digests.TryGetValue(replica, out var known) ? known.Digest : null;
 
-    /// <summary>Returns false, and adds nothing, unless the replica's digest was missing.</summary>
+    /// <summary>
+    /// Records a replica's digest. Returns false, and adds nothing, if the digest is already known or the replica is
+    /// not a member.
+    /// </summary>
     internal bool TryAdd(ReplicaId replica, ulong digest, ReplicaId source) =>
         Descriptor.Replicas.Any(member => member.Id == replica) && _digests.TryAdd(replica, (digest, source));
 
@@ -76,8 +81,8 @@ public sealed class GroupComparison
     }
 
     /// <summary>
-    /// A voter's digest, or null if it does not count. A fresh copy may share its source's damage, so the two count as
-    /// one vote if they agree.
+    /// A voter's digest, or null if it does not count. A replica that was recently copied from another may have
+    /// inherited corrupt data, so the two count as one vote if their digests agree.
     /// </summary>
     private ulong? VoteOf(ReplicaPlacement voter) => _digests.TryGetValue(voter.Id, out var known)
         && (known.Source.IsNone || DigestOf(known.Source) != known.Digest) ? known.Digest : null;

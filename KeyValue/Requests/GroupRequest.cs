@@ -13,16 +13,21 @@ public enum RequestKind : byte
     /// <summary>A read batch after a ReadIndex round.</summary>
     LinearizableRead = 1,
 
-    /// <summary>A read batch under the leader's lease, or after a round if there is none.</summary>
+    /// <summary>
+    /// A read batch, served under the leader's lease, or after a ReadIndex round if the leader has no lease.
+    /// </summary>
     LeaseRead = 2,
 
     /// <summary>A read batch, served from whatever the receiving replica has applied.</summary>
     StaleRead = 3,
 
-    /// <summary>An <see cref="AdministrationRequest"/>, to the meta group; its leader's controller answers.</summary>
+    /// <summary>
+    /// An <see cref="AdministrationRequest"/>. It is sent to the meta group and answered by the controller, which runs
+    /// on that group's leader.
+    /// </summary>
     Administer = 4,
 
-    /// <summary>A <c>WatchRequest</c>: answered when there is a change to tell, or after a while.</summary>
+    /// <summary>A <c>WatchRequest</c>. It is answered when a watched key changes, or after a short timeout.</summary>
     Watch = 5,
 
     /// <summary>A step of a backup or of a comparison of replicas. For administrators.</summary>
@@ -54,8 +59,10 @@ public enum GroupReplyStatus : byte
     /// <summary>Not proposed: the replica does not lead; it may name the leader.</summary>
     NotLeader = 1,
 
-    /// <summary>Not proposed: a bound is reached, or, with a <see cref="GroupReply.Reason"/>, the replica's disk hangs
-    /// and another one may lead.</summary>
+    /// <summary>
+    /// Not proposed, because a limit was reached. If <see cref="GroupReply.Reason"/> is set, the cause is a stalled
+    /// disk instead, and another replica may be the leader.
+    /// </summary>
     Busy = 2,
 
     /// <summary>
@@ -64,7 +71,7 @@ public enum GroupReplyStatus : byte
     /// </summary>
     Unknown = 3,
 
-    /// <summary>Not proposed: no such replica there, or it is stopped.</summary>
+    /// <summary>Not proposed: the node has no such replica, or the replica has stopped.</summary>
     Unavailable = 4,
 
     /// <summary>Not proposed: the batch is malformed or beyond the limits.</summary>
@@ -72,10 +79,14 @@ public enum GroupReplyStatus : byte
 }
 
 /// <summary>The reply to a <see cref="GroupRequest"/>.</summary>
-/// <param name="Answers">If answered: what <see cref="AnswerBatchReader"/> or <see cref="AdministrationCodec"/>
-/// reads.</param>
+/// <param name="Answers">
+/// The encoded answers, if the batch was answered. Read them with <see cref="AnswerBatchReader"/> or
+/// <see cref="AdministrationCodec"/>.
+/// </param>
 /// <param name="LeaderHint">The node believed to lead; null if unknown.</param>
-/// <param name="Reason">Why this replica cannot serve, for people; null if the status says it all.</param>
+/// <param name="Reason">
+/// A human-readable reason why this replica cannot serve; null if the status needs no explanation.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct GroupReply(
     GroupReplyStatus Status, ReadOnlyMemory<byte> Answers, NodeName? LeaderHint = null, string? Reason = null)
@@ -83,6 +94,6 @@ public readonly record struct GroupReply(
     public static GroupReply Of(GroupReplyStatus status, NodeName? leaderHint = null, string? reason = null) =>
         new(status, default, leaderHint, reason);
 
-    /// <summary>Nothing was proposed, and the replica asked names another that may serve.</summary>
+    /// <summary>Whether nothing was proposed and the reply names another node to try.</summary>
     public bool IsRedirect => LeaderHint is not null && Status is GroupReplyStatus.NotLeader or GroupReplyStatus.Busy;
 }

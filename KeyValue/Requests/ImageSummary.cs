@@ -1,6 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The facts about a group's image that a backup needs before it reads the rows.</summary>
+/// <summary>
+/// Describes a group's image (its state pinned for a backup). The backup needs this before it reads the rows.
+/// </summary>
 /// <param name="Prepared">The transactions with a prepared part in the image.</param>
 /// <param name="Committed">The transactions with a commit record in the image.</param>
 internal sealed record ImageSummary(
@@ -31,7 +33,7 @@ internal sealed record ImageSummary(
     }
 }
 
-/// <summary>The bytes of a list of transactions.</summary>
+/// <summary>Encodes and decodes a list of transaction ids.</summary>
 internal static class TransactionIds
 {
     public static void Write(ByteBuffer buffer, TransactionId[] ids)

@@ -10,10 +10,12 @@ internal enum MaintenanceStep : byte
     /// <summary>Only the leader answers, with the group's descriptor.</summary>
     Locate = 1,
 
-    /// <summary>The leaders of the listed groups, all on the node that is asked, hold new writes back.</summary>
+    /// <summary>
+    /// Makes the leaders of the listed groups hold back new writes. They must all be on the receiving node.
+    /// </summary>
     Hold = 2,
 
-    /// <summary>The same leaders propose to pin an image, and let the writes go on.</summary>
+    /// <summary>Makes the same leaders propose to pin an image of their state, and release the held writes.</summary>
     Pin = 3,
 
     /// <summary>Answered by an <see cref="ImageSummary"/>.</summary>
@@ -36,12 +38,14 @@ internal enum MaintenanceStep : byte
 /// The batch of <see cref="RequestKind.Maintain"/>. An answer with a <see cref="GroupReply.Reason"/> says that the step
 /// has failed, and that asking again will not help.
 /// </summary>
-/// <param name="Id">The image. For a report: the index at which the comparison began.</param>
+/// <param name="Id">The image's id. For the Report step, the log index at which the comparison began.</param>
 internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
 {
     public GroupId[] Groups { get; init; } = [];
 
-    /// <summary>The prepared transactions whose writes belong to the rows that are read.</summary>
+    /// <summary>
+    /// The prepared transactions that count as committed, so that the rows returned include their writes.
+    /// </summary>
     public TransactionId[] Committed { get; init; } = [];
 
     /// <summary>The last row that was read.</summary>

@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Which group owns which keys, as far as is known. A group can appear more than once, as remnants of an older
-/// descriptor. Invariant: ranges are in order, do not overlap and leave no gap.
+/// Which group owns which keys, as far as is known. A group can appear more than once, if newer descriptors have cut
+/// its outdated range into pieces. Invariant: ranges are in order, do not overlap and leave no gap.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RangeMap
@@ -57,7 +57,9 @@ public sealed class RangeMap
         return group.Start.AsSpan().SequenceEqual(end) ? _groups[Array.IndexOf(_groups, group) - 1] : group;
     }
 
-    /// <summary>The group that owns the first key of a write, and another group if some key lies elsewhere.</summary>
+    /// <summary>
+    /// Returns the group that owns a write's first key and, if the write spans groups, one of the other groups.
+    /// </summary>
     /// <param name="operation">A well-formed <see cref="Operation"/> that has a key.</param>
     internal (GroupDescriptor Owner, GroupDescriptor? Other) OwnersOf(ReadOnlySpan<byte> operation, StoreLimits limits)
     {
@@ -70,7 +72,7 @@ public sealed class RangeMap
         return (owner, null);
     }
 
-    /// <summary>Divides a range that has an end among the groups that own its keys.</summary>
+    /// <summary>Divides a range among the groups that own its keys. The range must have an upper bound.</summary>
     internal IEnumerable<(GroupDescriptor Owner, KeyRange Range)> Divide(KeyRange range)
     {
         GroupDescriptor owner = Find(range.Start.Span);
@@ -93,8 +95,9 @@ public sealed class RangeMap
     }
 
     /// <summary>
-    /// This map updated with a descriptor wherever that is newer; the same instance if nothing changes. The rest of an
-    /// older descriptor's range stays as a guess, with its older versions, so every key always has a group to ask.
+    /// Returns this map with the descriptor applied to all keys for which it is newer, or the same instance if nothing
+    /// changes. The rest of an older descriptor's range stays in the map as a guess, with its older versions, so that
+    /// every key always maps to a group.
     /// </summary>
     public RangeMap With(GroupDescriptor descriptor)
     {
@@ -106,7 +109,7 @@ public sealed class RangeMap
     public RangeMap With(RangeMap other) =>
         ReferenceEquals(this, other) ? this : With(other._groups).WithLevel(other.Level);
 
-    /// <param name="news">In order, without overlaps; gaps are allowed.</param>
+    /// <param name="news">Descriptors in key order. They must not overlap, but may leave gaps.</param>
     private RangeMap With(GroupDescriptor[] news)
     {
         var slices = new List<GroupDescriptor>(_groups.Length + 2);
@@ -151,13 +154,14 @@ public sealed class RangeMap
     }
 
     /// <summary>
-    /// Range versions can be compared across groups: each owner of a key has a higher one than the owner before.
+    /// Range versions can be compared across groups, because each new owner of a key has a higher range version than
+    /// the previous owner.
     /// </summary>
     private static bool IsNewer(GroupDescriptor descriptor, GroupDescriptor than) =>
         descriptor.RangeVersion > than.RangeVersion || (descriptor.RangeVersion == than.RangeVersion
             && descriptor.Group == than.Group && descriptor.ConfigVersion > than.ConfigVersion);
 
-    /// <summary>The lower of two ends; empty is above all.</summary>
+    /// <summary>The lower of two range ends. An empty end means unbounded.</summary>
     private static byte[] Least(byte[] end, byte[] other) =>
         end.Length == 0 || (other.Length > 0 && other.AsSpan().SequenceCompareTo(end) < 0) ? other : end;
 }

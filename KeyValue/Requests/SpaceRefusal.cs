@@ -1,16 +1,17 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Refuses the commands of a batch that store values, and lets the others pass. A refused command is answered
-/// <see cref="AnswerStatus.Busy"/>, which clients of version 0.1.0 know, and the reply's reason says why.
+/// Handles a batch when a disk is nearly full: refuses the commands that store values, and runs the others. A refused
+/// command is answered <see cref="AnswerStatus.Busy"/>, a status that clients of version 0.1.0 also understand, and the
+/// reply's reason gives the cause.
 /// </summary>
 internal static class SpaceRefusal
 {
-    /// <summary>A reason begins like this if waiting will not help.</summary>
+    /// <summary>The prefix of a reason that tells the client that waiting will not help.</summary>
     public const string FinalPrefix = "DiskFull: ";
 
-    /// <param name="request">Its batch is well formed.</param>
-    /// <param name="execute">Runs the commands that pass.</param>
+    /// <param name="request">A request whose batch is known to be well formed.</param>
+    /// <param name="execute">Runs the commands that are not refused.</param>
     public static async Task<GroupReply> ExecuteAsync(
         GroupRequest request, StoreLimits limits, string reason, Func<GroupRequest, Task<GroupReply>> execute)
     {
