@@ -13,7 +13,7 @@ internal sealed class CombiningLane(
     private readonly ReadBatchWriter _reads = new();
     private int _waitingBytes;
 
-    // Invariant: at most one pump runs; set and cleared under the lock.
+    // Invariant: at most one send loop runs at a time. This flag is set and cleared under the lock.
     private bool _pumping;
 
     /// <param name="count">Commands or reads in the batch.</param>
@@ -105,7 +105,10 @@ internal sealed class CombiningLane(
         }
     }
 
-    /// <summary>Never completed under the lock, so a caller on the same scheduler may go on at once.</summary>
+    /// <summary>
+    /// One caller's batch. Its task is never completed under the lock, so the caller's continuation can safely run
+    /// inline on the same scheduler.
+    /// </summary>
     private sealed class Part(ReadOnlyMemory<byte> batch, int count) : TaskCompletionSource<GroupReply>
     {
         public ReadOnlyMemory<byte> Batch { get; } = batch;

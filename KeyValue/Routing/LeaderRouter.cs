@@ -15,8 +15,9 @@ public sealed class LeaderRouter
         foreach (GroupDescriptor group in groups) Update(group);
     }
 
-    /// <summary>Takes note of a group, or of where its replicas are now. A descriptor of an older configuration than the one
-    /// known changes nothing.</summary>
+    /// <summary>
+    /// Adds a group, or updates the locations of its replicas. A descriptor with an outdated configuration is ignored.
+    /// </summary>
     public void Update(GroupDescriptor group)
     {
         NodeName[] nodes = [.. group.Replicas.Select(r => r.Node)];
@@ -47,7 +48,7 @@ public sealed class LeaderRouter
         if (reply is { Status: GroupReplyStatus.Busy, Reason: null }) return;
         lock (_lock)
         {
-            // Another caller has moved on already.
+            // Ignore the reply if another caller has already changed the guess to a different node.
             if (!_guesses.TryGetValue(group, out Guess? guess) || guess.Nodes[guess.Current] != asked) return;
             if (reply.LeaderHint is { } hint && hint != asked) _guesses[group] = guess.At(hint);
             else guess.Current = (guess.Current + 1) % guess.Nodes.Length;

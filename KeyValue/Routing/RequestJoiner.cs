@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestJoinerOptions
 {
-    /// <summary>Bytes of batches combined into one; a larger batch travels alone. Default 256 KiB.</summary>
+    /// <summary>The maximum size of a combined batch. A larger batch is sent on its own. Default 256 KiB.</summary>
     public int MaxJoinedBytes { get; init; } = 256 << 10;
 
     /// <summary>Bytes that may wait per group and kind; further batches are answered Busy. Default 8 MiB.</summary>
@@ -42,7 +42,7 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
         if (request.Kind is RequestKind.Administer or RequestKind.Watch or RequestKind.Maintain or RequestKind.Restore)
             return target.ExecuteAsync(group, request);
         if (_limits is not { } limits) return ExecuteFirstAsync(group, request);
-        // One caller's broken batch must not spoil those it would be combined with.
+        // Validate first, so that one caller's malformed batch cannot make a whole combined batch fail.
         return TryCount(request, limits, out int count)
             ? LaneOf(group, request.Kind).ExecuteAsync(request.Batch, count)
             : Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed));
