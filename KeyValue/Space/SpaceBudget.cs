@@ -3,9 +3,9 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// How much of a disk must stay free. Deleted rows leave the disk only with their group's next snapshot, and the shared
-/// log shrinks only when all groups in it have taken one. So the reserve lets every replica take a snapshot, one after
-/// the other, while the log goes on.
+/// Calculates how much of a disk must stay free. The space of deleted rows is freed only by their group's next
+/// snapshot, and the shared log shrinks only after all its groups have taken a snapshot. The reserve is therefore large
+/// enough for every replica to take a snapshot, one after the other, while the log keeps growing.
 /// </summary>
 internal sealed class SpaceBudget
 {
@@ -19,7 +19,7 @@ internal sealed class SpaceBudget
     {
         _space = space;
         _nodes = nodes;
-        // A second large snapshot may come at any time: from a leader, or by a split.
+        // Reserve room for at least two snapshots, because a leader or a split may cause a second one at any time.
         long snapshots = Math.Max(2, nodes) * replicas.Select(replica => replica.StateBytes).DefaultIfEmpty().Max();
         long growth = replicas.Sum(replica => replica.GrowthBytes);
         ReserveBytes = snapshots + (nodes * (growth + space.LogReserveBytes)) + MarginBytes;
@@ -33,7 +33,7 @@ internal sealed class SpaceBudget
     /// <summary>The space that writes may still use; negative if they must be refused.</summary>
     public long RoomBytes => FreeBytes - ReserveBytes;
 
-    /// <summary>Whether the snapshots of all replicas would not fit at the same time.</summary>
+    /// <summary>Whether there is too little space for all replicas to take a snapshot at the same time.</summary>
     public bool IsTight { get; }
 
     /// <summary>
@@ -41,7 +41,9 @@ internal sealed class SpaceBudget
     /// </summary>
     private long MarginBytes => Math.Min(MostMarginBytes, _space.TotalBytes / 10);
 
-    /// <summary>Whether a replica should take a snapshot now, and the log would have room beside it.</summary>
+    /// <summary>
+    /// Whether a replica should take a snapshot now, and the snapshot would leave enough space for the log.
+    /// </summary>
     public bool WantsSnapshot(ReplicaSpace replica) =>
         (replica.IsDue || (RoomBytes < MarginBytes && replica.IsWorthShrinking))
         && replica.StateBytes <= Math.Max(FreeBytes / _nodes / 2, (FreeBytes / _nodes) - _space.LogReserveBytes);

@@ -14,15 +14,16 @@ internal enum SpaceState : byte
     /// <summary>Too little is free, and the node can do nothing about it. Writes fail.</summary>
     Full = 2,
 
-    /// <summary>Writes go on, but balancing brings no further replicas.</summary>
+    /// <summary>Writes are accepted, but balancing moves no further replicas to this node.</summary>
     Tight = 3,
 }
 
-/// <summary>The nodes that are short of space, as they have told this one. Thread-safe.</summary>
+/// <summary>Tracks the nodes that have reported being short of disk space. Thread-safe.</summary>
 internal sealed class SpaceShortages
 {
     /// <summary>
-    /// How long a reported shortage counts. A node that stops repeating it is down, and must not block its groups.
+    /// How long a reported shortage stays in effect. A node that stops repeating its report is down, and must not block
+    /// writes to its groups.
     /// </summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(3);
 
