@@ -1,8 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The latest changes of a group's rows, kept for watchers. A watcher's position is a version. A key's versions only
-/// grow, even when it moves to another group, so the position stays valid there. One thread at a time.
+/// The latest changes to a group's rows, kept for watchers. A watcher tracks its position as a version. A key's version
+/// only increases, even when the key moves to another group, so the position stays valid in that group. Not
+/// thread-safe.
 /// </summary>
 internal sealed class ChangeRing
 {
@@ -16,7 +17,7 @@ internal sealed class ChangeRing
     // The index of the oldest change that is still kept.
     private int _first;
 
-    // Invariant: their ranges do not overlap, and hold all keys.
+    // How far back the ring reaches for each key range. Invariant: the ranges do not overlap, and cover all keys.
     private List<Floor> _floors;
     private long _bytes;
 
@@ -76,8 +77,8 @@ internal sealed class ChangeRing
     }
 
     /// <summary>
-    /// The changes of the ranges after a version, oldest first. The list ends with the version in which it reaches
-    /// <paramref name="mostBytes"/>.
+    /// Returns the changes in the given ranges after a version, oldest first. Once the list reaches
+    /// <paramref name="mostBytes"/>, it is cut off at the next version boundary.
     /// </summary>
     /// <param name="last">The version of the last change returned; null if no more changes follow.</param>
     public List<RowChange> Find(WatchedRanges ranges, long after, long mostBytes, out long? last)
@@ -119,7 +120,10 @@ internal sealed class ChangeRing
         return low;
     }
 
-    /// <summary>If one command changes a key several times, only the last change can be read.</summary>
+    /// <summary>
+    /// Adds the changes of one command. If it changed a key several times, only the last change is kept, since no
+    /// reader can see the others.
+    /// </summary>
     private void AddCommand()
     {
         if (_command.Count > 1)
@@ -160,11 +164,13 @@ internal sealed class ChangeRing
 
     private static int Compare(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) => one.SequenceCompareTo(other);
 
-    /// <summary>An empty end is above all.</summary>
+    /// <summary>Compares two range ends. An empty end means unbounded.</summary>
     private static int CompareEnds(byte[] one, byte[] other) =>
         one.Length == 0 || other.Length == 0 ? other.Length.CompareTo(one.Length) : Compare(one, other);
 
-    /// <param name="Version">Invariant: changes of the range with higher versions are all in the ring.</param>
+    /// <param name="Version">
+    /// Invariant: the ring holds every change in this range that is newer than this version.
+    /// </param>
     private readonly record struct Floor(byte[] Start, byte[] End, long Version);
 
     private sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>

@@ -4,18 +4,20 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Commands">How many commands the entry had.</param>
 /// <param name="SplitOff">If the entry split the group: the state with which the new group begins.</param>
 /// <param name="MergeStep">
-/// The step of a merge that the entry took, if that changed anything; <see cref="GroupState.Merges"/> tells the rest.
+/// The merge step that the entry performed, if it changed anything. <see cref="GroupState.Merges"/> has the details.
 /// </param>
 internal readonly record struct EntryEffects(
     int Commands, GroupStateSnapshot? SplitOff = null, OperationKind? MergeStep = null, ReplicaNote? Note = null);
 
 /// <summary>A row that an entry changed.</summary>
-/// <param name="Key">The key. Neither it nor the value ever changes.</param>
+/// <param name="Key">The row's key. The bytes of the key and the value are never modified.</param>
 /// <param name="Value">Null if the row was removed.</param>
 /// <param name="Version">
 /// The version shared by all rows that one command changed. It is 0 in a group that does not count versions yet.
 /// </param>
-/// <param name="RowVersion">The version that the row got. It is lower if the write was prepared earlier.</param>
+/// <param name="RowVersion">
+/// The version stored with the row. It is lower than the change's version if a transaction prepared the write earlier.
+/// </param>
 internal readonly record struct RowChange(
     ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, ulong Version, ulong RowVersion);
 
@@ -34,7 +36,9 @@ internal sealed class RowChanges
     /// <summary>Whether a restore made these changes.</summary>
     public bool AreRestored { get; set; }
 
-    /// <param name="payload">Holds most keys and values, which are not copied out of it.</param>
+    /// <param name="payload">
+    /// The entry's payload. Most keys and values of the changes point into it instead of being copied.
+    /// </param>
     public void Begin(ReadOnlyMemory<byte> payload)
     {
         _changes.Clear();

@@ -6,7 +6,9 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The state's part in backups and restores.</content>
 public sealed partial class GroupState
 {
-    /// <summary>Bytes that restores have written since this was reset. Not part of the replicated state.</summary>
+    /// <summary>
+    /// The bytes written by restores since this counter was last reset. Not part of the replicated state.
+    /// </summary>
     internal long LoadedBytes { get; set; }
 
     /// <summary>A snapshot in which the prepared writes of the given transactions are applied.</summary>
@@ -41,6 +43,7 @@ public sealed partial class GroupState
     private AnswerStatus Load(in ParsedOperation load)
     {
         var rows = new ByteReader(load.Writes);
+        // Find the lowest and highest key. The parser has set load.Key to the key of the first row.
         ReadOnlySpan<byte> lowest = load.Key, highest = load.Key;
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
@@ -49,7 +52,7 @@ public sealed partial class GroupState
             if (Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true)) return AnswerStatus.WrongRange;
         }
         if (!Owns(lowest) || !Owns(highest)) return AnswerStatus.WrongRange;
-        // Usually all rows lie beyond the stored ones, and need not be looked up.
+        // Usually all these keys sort after the last stored key, so there are no existing rows to look up.
         bool areNew = lowest.SequenceCompareTo(FindLastKey()) > 0;
         LoadedBytes += load.Writes.Length;
         _changes?.AreRestored = true;

@@ -38,8 +38,10 @@ public sealed partial class GroupState
         return _due.Count > 0;
     }
 
-    /// <summary>Whether a read would find a row that should be long gone. That happens after a change of leader, while
-    /// very many rows are due, and while the row is locked.</summary>
+    /// <summary>
+    /// Whether a read would return a row that expired long ago. That can happen after a change of leader, when very
+    /// many rows expire at once, or while the row is locked.
+    /// </summary>
     private bool WouldServeOverdue(in ReadBatchReader read)
     {
         long timeMilliseconds = _time.PresentMilliseconds - LatestMilliseconds;
@@ -73,8 +75,10 @@ public sealed partial class GroupState
     private long DetailOf(RowMark mark) =>
         mark.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(mark.DeadlineMilliseconds);
 
-    /// <summary>Puts keys that are due into <see cref="_due"/>. A locked row stays, because a condition on it must hold
-    /// until its transaction is finished.</summary>
+    /// <summary>
+    /// Collects expired keys in <see cref="_due"/>. Locked rows are skipped, because a transaction's condition on a row
+    /// must stay true until the transaction is finished.
+    /// </summary>
     private void FindRemovable(ColumnFamily family, long timeMilliseconds, int most)
     {
         KeyLocks locks = Transactions.Locks;

@@ -49,7 +49,7 @@ public sealed partial class GroupState
         if (Merges.Incoming is { } incoming) return $"{group} takes over {incoming.Source.Group} in {incoming.Merge}.";
         if (Descriptor.RangeVersion != rangeVersion) return $"{Descriptor} is not of version {rangeVersion}.";
         return MergeContentBytes() is var bytes and > MergeContent.MaxBytes
-            ? $"{group} would take {bytes} bytes; at most {MergeContent.MaxBytes} are merged."
+            ? $"{group} would take {bytes} bytes; at most {MergeContent.MaxBytes} can be merged."
             : null;
     }
 
@@ -75,11 +75,13 @@ public sealed partial class GroupState
             : $"{group} expects the chunk at {incoming.NextOffsetBytes} next, not at {chunk.OffsetBytes}.";
     }
 
-    /// <summary>Whether a part is here already.</summary>
+    /// <summary>Whether this chunk has already been stored.</summary>
     internal bool HasAbsorbed(MergeChunk chunk) => Merges.Incoming is { } incoming && incoming.Merge == chunk.Merge
         && chunk.OffsetBytes < incoming.NextOffsetBytes && WhyNotAbsorb(chunk) is null;
 
-    /// <summary>Why the absorbed content cannot be taken over, judged without decoding it; null if it can.</summary>
+    /// <summary>
+    /// Why the received content cannot be taken over; null if it can. This check does not decode the content.
+    /// </summary>
     internal string? WhyNotTakeOver(MergeId merge)
     {
         if (WhyTooLate(merge) is { } why) return why;
@@ -101,7 +103,9 @@ public sealed partial class GroupState
     private bool IsAbove(GroupDescriptor source) =>
         Descriptor.End.Length > 0 && Descriptor.End.AsSpan().SequenceEqual(source.Start);
 
-    /// <summary>Answers Frozen, except that a retry gets its kept answer, which changes nothing.</summary>
+    /// <summary>
+    /// Answers Frozen. A retry of an earlier write gets its recorded answer instead, which does not change the state.
+    /// </summary>
     private void AnswerFrozen(in CommandBatchReader command, AnswerBatchWriter? answers, int answersStart)
     {
         Outcome outcome = AnswerStatus.Frozen;

@@ -60,7 +60,9 @@ public sealed partial class GroupState
         else answers.AddRow(new FoundVersion((long)VersionOf(mark), DetailOf(mark)), value);
     }
 
-    /// <param name="locked">The page ends before this key. If no row comes before it, the scan has to wait.</param>
+    /// <param name="locked">
+    /// A locked key at which the page must stop. If no row comes before it, the scan has to wait.
+    /// </param>
     private void Scan(in ReadBatchReader scan, byte[]? locked, AnswerBatchWriter answers)
     {
         OrderedMapCursor cursor = _families[(int)scan.Family].Cursor();

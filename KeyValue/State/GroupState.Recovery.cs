@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Going on from a copy that may lack the end of its group's history.</content>
+/// <content>Recovers a group from a copy that may be missing the latest log entries.</content>
 public sealed partial class GroupState
 {
     /// <summary>
@@ -11,14 +11,16 @@ public sealed partial class GroupState
     private const uint SkippedSessions = 1 << 24;
 
     /// <summary>
-    /// Turns this state into the first one of a recovered group. Every counter jumps over the numbers that the lost
-    /// entries may have handed out.
+    /// Turns this state into the initial state of a recovered group. Every counter skips the values that the lost
+    /// entries may have used.
     /// </summary>
     /// <param name="group">
     /// The recovered group. Its range lies within this state's range, and rows outside it are dropped.
     /// </param>
-    /// <param name="last">The entry that the new state stands for. Its term also becomes the transactions' epoch, so
-    /// no transaction from before can commit here any more.</param>
+    /// <param name="last">
+    /// The entry id that the new state records as last applied. Its term also becomes the transaction epoch, so no
+    /// earlier transaction can commit here any more.
+    /// </param>
     /// <param name="lastVersion">Later writes get higher versions than this.</param>
     internal void Recover(GroupDescriptor group, EntryId last, long lastVersion)
     {

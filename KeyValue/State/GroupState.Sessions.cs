@@ -28,7 +28,7 @@ public sealed partial class GroupState
         if (sequence - session.First >= (ulong)Limits.SessionWindow) return AnswerStatus.WindowExceeded;
         if (session.TryGetKept(sequence, out Outcome kept) && !Faults.Has(FaultPoint.RetryAppliedTwice)) return kept;
         Outcome outcome = Write(operation);
-        // Only a mismatch carries a value and can be too large, and a mismatch has changed nothing.
+        // It is still safe to answer Busy. Only a mismatch carries a value, and a mismatch has changed nothing.
         if (outcome.Value is not null && session.KeptBytes + outcome.Value.Length > Limits.SessionAnswerBytes)
             return AnswerStatus.Busy;
         if (outcome.IsRecorded) session.Keep(sequence, outcome);
@@ -62,7 +62,8 @@ public sealed partial class GroupState
 
     private void AdvanceTime(long proposedMilliseconds)
     {
-        // A leader begins with an empty entry, so the entry before this one has the same term.
+        // LastApplied is still the previous entry. It has this entry's term, because every leader starts its term with
+        // an empty entry.
         _time.Advance(proposedMilliseconds, LastApplied.Term);
         _sessions.Expire(Descriptor.Group, GroupTimeMilliseconds);
     }

@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupState
 {
     /// <summary>
-    /// The key at which the group would split into two parts of about the same number of bytes; null if no key leaves
-    /// something on both sides. Looks at a few hundred keys, however many there are.
+    /// The key that splits the group into two parts of about equal size; null if every key would leave one part empty.
+    /// Examines only a few hundred keys, regardless of the group's size.
     /// </summary>
     public byte[]? MiddleKey()
     {
@@ -30,13 +30,15 @@ public sealed partial class GroupState
     }
 
     /// <summary>
-    /// Whether a split at a key would be answered <see cref="AnswerStatus.Ok"/>, as far as the key decides.
+    /// Whether a key is a valid split point. A split must pass other checks too before it is answered
+    /// <see cref="AnswerStatus.Ok"/>.
     /// </summary>
     public bool CanSplitAt(ReadOnlySpan<byte> key) =>
         Descriptor.Contains(key) && key.SequenceCompareTo(Descriptor.Start) > 0;
 
     /// <summary>
-    /// The index of the first key in a family that has more than the given number of the group's bytes below it.
+    /// The index of the first key in a column family that is preceded by more than the given number of bytes, counted
+    /// across the whole group.
     /// </summary>
     private int PlaceAfter(OrderedMap family, long bytes)
     {

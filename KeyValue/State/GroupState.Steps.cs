@@ -7,7 +7,7 @@ public sealed partial class GroupState
 {
     internal OpenTransactions Transactions { get; private set; } = new();
 
-    /// <param name="bytes">The step, well formed.</param>
+    /// <param name="bytes">The encoded step, which is known to be well formed.</param>
     private Outcome ApplyStep(in ParsedOperation operation, ReadOnlySpan<byte> bytes)
     {
         if (operation.Kind == OperationKind.Prepare) return Prepare(in operation, bytes);
@@ -27,7 +27,8 @@ public sealed partial class GroupState
     private Outcome Prepare(in ParsedOperation prepare, ReadOnlySpan<byte> bytes)
     {
         if (FindRefusal(in prepare) is { } refusal) return refusal;
-        // The keys stay locked until the rows are written, so no higher version of them can come first.
+        // The version can be assigned now. The keys stay locked until the rows are written, so no other write can give
+        // them a higher version in between.
         ulong version = prepare.Number > 0 ? TakeVersion() : _lastVersion;
         Transactions.Add(PreparedPart.Of(bytes.ToArray(), Limits, version, GroupTimeMilliseconds));
         return new Outcome(AnswerStatus.Committed, Version: new((long)version));
@@ -53,7 +54,8 @@ public sealed partial class GroupState
 
     private AnswerStatus Finish(in TransactionStep step)
     {
-        // Ok promises that nothing of the transaction is left in the whole range: its commit record may then go.
+        // The group must own the whole range. Ok tells the caller that no part of the transaction remains in that
+        // range, and the caller relies on this to delete the commit record.
         if (!Descriptor.ContainsRange(step.Key, step.End) && !Faults.Has(FaultPoint.FinishMissesSplitOff))
             return AnswerStatus.WrongRange;
         foreach (PreparedPart part in Transactions.Release(step.Id))
@@ -67,7 +69,7 @@ public sealed partial class GroupState
     private void WriteRows(PreparedPart part)
     {
         if (part.Content.Writes.Count == 0) return;
-        // Watchers may have passed the part's own version, so its changes need a new place in their order.
+        // Watchers may already be past the version assigned at prepare time, so publish the changes under a new one.
         TakeVersion();
         foreach (WriteOperation write in part.Content.Writes)
         {
@@ -79,7 +81,9 @@ public sealed partial class GroupState
         }
     }
 
-    /// <summary>Keeps what belongs to this group after a split, and returns what belongs to the new one.</summary>
+    /// <summary>
+    /// Divides the open transactions in a split: keeps this group's share, and returns the new group's share.
+    /// </summary>
     private TransactionsSnapshot SplitTransactions(GroupDescriptor splitOff)
     {
         TransactionsSnapshot all = Transactions.Snapshot();

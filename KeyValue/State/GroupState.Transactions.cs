@@ -2,14 +2,14 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Writes with conditions, all or none.</content>
+/// <content>Applies transactions: conditional writes that take effect together or not at all.</content>
 public sealed partial class GroupState
 {
     private Outcome Transact(in ParsedOperation transaction)
     {
         if (FindRefusal(in transaction) is { } refusal) return refusal;
         ParsedOperation part = default;
-        // Conditions alone change nothing, and take no version.
+        // A transaction without writes changes nothing, so it does not use up a version.
         ulong taken = transaction.Number > 0 ? TakeVersion() : _lastVersion;
         var writes = new ByteReader(transaction.Writes);
         for (long i = 0; i < transaction.Number; i++)

@@ -9,8 +9,8 @@ public sealed partial class GroupState
     private const ulong FirstVersion = 1;
 
     /// <summary>
-    /// Invariant: no row ever had a higher version, in this group or in one that had its keys before. 0 while the group
-    /// does not count versions.
+    /// Invariant: no row has ever had a higher version, in this group or in any previous owner of its keys. 0 while the
+    /// group does not count versions.
     /// </summary>
     private ulong _lastVersion;
 
@@ -28,9 +28,9 @@ public sealed partial class GroupState
     private void ApplyLevel(in LogEntry entry)
     {
         FeatureLevel? level = FeatureLevel.Decode(entry.Payload.Span);
-        Invariant.Require(level is not null, $"{Descriptor.Group}: {entry} is no level.");
+        Invariant.Require(level is not null, $"{Descriptor.Group}: {entry} is not a valid feature level.");
         Invariant.Require(level.WhyUnknown is null, $"{Descriptor.Group} {level.WhyUnknown}");
-        // A frozen group's content must stay the same bytes while it is sent. The leader proposes the level again
+        // A frozen group's encoded content must not change while it is being sent. The leader proposes the level again
         // later.
         if (Merges.Frozen is null) Raise(level, 0);
     }
@@ -44,8 +44,8 @@ public sealed partial class GroupState
     }
 
     /// <summary>
-    /// Parses an operation. One that needs a higher level than the group's counts as malformed, as it did for the older
-    /// programs that wrote such logs. An unknown kind stops the replica.
+    /// Parses an operation. An operation that needs a higher feature level than the group has counts as malformed,
+    /// because the older programs that wrote such logs treated it that way. An unknown kind stops the replica.
     /// </summary>
     private ParsedOperation Parse(ReadOnlySpan<byte> bytes, out AnswerStatus status)
     {

@@ -4,14 +4,14 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The replicated state of a group: keys and values, sessions, group time, descriptor. The same entries lead to the
-/// same state and the same answers on every replica: nothing but the entries and this state is consulted. One thread at
-/// a time.
+/// The replicated state of a group: its keys and values, sessions, group time and descriptor. Applying an entry depends
+/// only on the entry and this state, so the same entries produce the same state and answers on every replica. Not
+/// thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class GroupState
 {
-    /// <summary>By column family.</summary>
+    /// <summary>The rows, indexed by column family.</summary>
     private readonly OrderedMap[] _families;
     private SessionTable _sessions = new();
     private byte[] _encodedDescriptor;
@@ -46,7 +46,7 @@ public sealed partial class GroupState
     /// <summary>The entry applied last.</summary>
     public EntryId LastApplied { get; private set; }
 
-    /// <summary>Advanced by logged commands only; sessions expire by it.</summary>
+    /// <summary>The replicated clock that determines when sessions expire. Only logged commands advance it.</summary>
     public long GroupTimeMilliseconds => _time.LoggedMilliseconds;
 
     internal FaultPoints Faults { get; init; }
@@ -57,7 +57,7 @@ public sealed partial class GroupState
     public long KeyCount => _families.Sum(family => (long)family.Count);
 
     /// <summary>
-    /// Bytes of all keys and values, exactly; the same on every replica that applied the same entries.
+    /// The exact size of all keys and values. It is the same on every replica that applied the same entries.
     /// </summary>
     public long KeyValueBytes
     {
@@ -71,7 +71,8 @@ public sealed partial class GroupState
     }
 
     /// <summary>
-    /// Estimated heap use of keys, values and sessions with their overhead, and of what a merge brings.
+    /// The estimated heap use of the keys, values and sessions, including overhead and the content of an incoming
+    /// merge.
     /// </summary>
     public long MemoryBytes
     {
@@ -97,8 +98,8 @@ public sealed partial class GroupState
 
     /// <summary>Applies the next entry.</summary>
     /// <param name="answers">
-    /// Gets one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the payload is not a batch;
-    /// other kinds of entries have none. Null where nobody waits for them, as on a follower.
+    /// Receives one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the payload is not a batch.
+    /// Other kinds of entries produce no answers. Null if the answers are not needed, as on a follower.
     /// </param>
     /// <returns>If the entry split the group: the state with which the new group begins. Else null.</returns>
     /// <exception cref="InvariantViolationException">
@@ -129,14 +130,14 @@ public sealed partial class GroupState
     }
 
     /// <summary>
-    /// The leader's check before it proposes a write. True, which means Busy, if the session has too many
-    /// unacknowledged writes or too many bytes of kept answers. False for an unknown session.
+    /// Whether the session has too many unacknowledged writes or too many bytes of kept answers. The leader checks this
+    /// before it proposes a write, and answers Busy if so. False for an unknown session.
     /// </summary>
     public bool WouldExceedSession(SessionId session, ulong sequence, ulong firstUnacknowledged)
     {
         if (_sessions.Find(session) is not { } found) return false;
         ulong first = Math.Max(found.First, firstUnacknowledged);
-        // An old number and a retry are answered without keeping anything more.
+        // An already acknowledged sequence number or a retry adds no answer to the session.
         if (sequence < first || found.TryGetKept(sequence, out _)) return false;
         return sequence - first >= (ulong)Limits.SessionWindow
             || found.KeptBytesAfter(firstUnacknowledged) >= Limits.SessionAnswerBytes;
@@ -213,7 +214,7 @@ public sealed partial class GroupState
         else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version);
         else if (outcome.Status == AnswerStatus.Aborted) answers.AddAborted(outcome.Version.Version);
         else if (outcome.Status != AnswerStatus.Mismatch) answers.Add(outcome.Status);
-        // The reply is full. A retry gets the answer, whether it was recorded or not.
+        // The reply has no room for the value. A retry gets the real answer, whether or not the session recorded it.
         else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
         else answers.AddMismatch(outcome.Value);
     }

@@ -9,7 +9,7 @@ public sealed partial class GroupStateDecoder
     private readonly List<byte[]> _parts = [];
     private readonly bool _mayLackTail;
 
-    /// <summary>A decoder for the content that a merge brings.</summary>
+    /// <summary>Creates a decoder for the content that the source of a merge sends.</summary>
     internal GroupStateDecoder(StoreLimits limits, FaultPoints faults)
         : this(limits)
     {

@@ -231,7 +231,7 @@ public sealed partial class GroupStateDecoder
         var reader = new ByteReader(bytes);
         reader.TryByte(out byte family);
         reader.TryUInt64(out _itemsLeft);
-        if (family != ++_family) throw Malformed($"column family {family} stands where {_family} should");
+        if (family != ++_family) throw Malformed($"column family {family} was found instead of {_family}");
         _lastKeyLength = 0;
         _part = Part.Row;
         EndFamilyIfDone();

@@ -17,8 +17,8 @@ public sealed class GroupStateEncoder
     private readonly IEnumerator<bool> _items;
 
     /// <summary>
-    /// The unwritten rest of the current item: its numbers, then up to two arrays that are copied straight to the
-    /// output.
+    /// The part of the current item that is still unwritten: its numeric fields, then up to two arrays that are copied
+    /// straight to the output.
     /// </summary>
     private ReadOnlyMemory<byte> _numbers;
     private ReadOnlyMemory<byte> _first;

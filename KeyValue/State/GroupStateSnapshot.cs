@@ -55,14 +55,16 @@ public sealed class GroupStateSnapshot
     /// </summary>
     internal ChangeRing? Changes { get; set; }
 
-    /// <summary>The newest sessions that were used and have expired, by the group that opened them.</summary>
+    /// <summary>
+    /// For each group that opened sessions, the highest session number that was used and has since expired.
+    /// </summary>
     internal KeyValuePair<GroupId, uint>[] Forgotten { get; }
 
     internal MergeState Merges { get; }
 
     internal FeatureLevel Level { get; }
 
-    /// <summary>No row ever had a higher version; 0 if the group does not count them yet.</summary>
+    /// <summary>No row has ever had a higher version than this; 0 if the group does not count versions yet.</summary>
     internal ulong LastVersion { get; }
 
     internal TransactionsSnapshot Transactions { get; }

@@ -2,21 +2,26 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A group's time as its log has it, and a replica's estimate of the present.</summary>
+/// <summary>The group time as recorded in the log, and a replica's estimate of the current group time.</summary>
 internal struct GroupTime(long loggedMilliseconds, Term term)
 {
-    /// <summary>Invariant: never falls. Only this is part of the replicated state.</summary>
+    /// <summary>
+    /// The time recorded in the log, the only member that is part of the replicated state. Invariant: it never
+    /// decreases.
+    /// </summary>
     public long LoggedMilliseconds { get; private set; } = loggedMilliseconds;
 
     /// <summary>The term of the leader that last wrote the time, or of the snapshot.</summary>
     public Term Term { get; private set; } = term;
 
-    /// <summary>The replica's estimate. Only reads use it: nothing that is applied depends on it.</summary>
+    /// <summary>
+    /// The replica's estimate of the current time. Only reads use it; applying an entry never depends on it.
+    /// </summary>
     public long PresentMilliseconds { get; set; }
 
     public void Advance(long proposedMilliseconds, Term proposedIn)
     {
-        // An earlier time, such as the mark for watchers, says nothing of the leader's clock.
+        // Ignore an earlier time, such as the 0 that marks a watched group. It says nothing about the leader's clock.
         if (proposedMilliseconds < LoggedMilliseconds) return;
         LoggedMilliseconds = proposedMilliseconds;
         Term = proposedIn;

@@ -3,16 +3,16 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The keys that prepared parts have locked. A condition blocks writers, and a write also blocks readers. This is only
-/// an index: between entries, it can be rebuilt from the parts alone.
+/// The keys locked by prepared transactions. A key in a condition blocks writers, and a key that will be written also
+/// blocks readers. This is only an index: between entries, it can be rebuilt from the prepared parts alone.
 /// </summary>
 /// <remarks>
-/// A prepare gets only keys that were free when its entry began. Otherwise busy clients could hand a lock on without a
-/// gap, and others would wait for ever.
+/// A prepare can lock only keys that were already free at the start of its log entry. Otherwise busy clients could
+/// release and retake a lock within one entry, and starve all other clients.
 /// </remarks>
 internal sealed class KeyLocks
 {
-    // By column family; null until the first lock. The keys are bytes of prepared parts, which never change.
+    // Indexed by column family; null until the first lock. The keys point into prepared parts, which are immutable.
     private Dictionary<ReadOnlyMemory<byte>, Holders>[]? _families;
 
     // The write-locked keys, in order. Only scans need this, so the first scan builds it. It is dropped when no lock is
@@ -21,7 +21,7 @@ internal sealed class KeyLocks
     private readonly List<(ColumnFamily Family, ReadOnlyMemory<byte> Key)> _released = [];
     private long _entry;
 
-    /// <summary>The number of locked keys, with those that the present entry has released.</summary>
+    /// <summary>The number of locked keys, including those released by the entry that is being applied.</summary>
     public int Count { get; private set; }
 
     /// <summary>Call it before each entry is applied.</summary>
@@ -44,7 +44,9 @@ internal sealed class KeyLocks
     public bool BlocksPrepare(ColumnFamily family, ReadOnlySpan<byte> key, bool isWrite) =>
         Count > 0 && Find(family, key) is { } holders && (holders.SinceEntry != _entry || holders.Block(isWrite));
 
-    /// <summary>The first key on the way of a scan that a prepared part will write; null if there is none.</summary>
+    /// <summary>
+    /// The first key in a scan's range and direction that a prepared transaction will write; null if there is none.
+    /// </summary>
     public byte[]? FirstWritten(in ReadBatchReader scan)
     {
         if (Count == 0) return null;

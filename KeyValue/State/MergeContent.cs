@@ -34,7 +34,7 @@ public sealed class MergeContent
     /// <summary>CRC-32C of <see cref="Bytes"/>.</summary>
     public uint Checksum { get; }
 
-    /// <summary>The part that begins at an offset; null at the end or beyond.</summary>
+    /// <summary>The chunk that starts at an offset; null if the offset is at or past the end.</summary>
     public MergeChunk? ChunkAt(long offsetBytes, int mostBytes = MaxChunkBytes) =>
         offsetBytes < 0 || offsetBytes >= Bytes.Length
             ? null

@@ -12,7 +12,9 @@ internal sealed class MergeDecoder(GroupId target, StoreLimits limits, FaultPoin
     private int _decodedChunks;
     private string? _undecodable;
 
-    /// <summary>Reads the parts that were not read yet: the last one, or after a restart all of them.</summary>
+    /// <summary>
+    /// Decodes the chunks that are not decoded yet: normally just the latest, but all of them after a restart.
+    /// </summary>
     public void CatchUp(IncomingMerge incoming)
     {
         int count = incoming.Chunks.Length;
@@ -35,7 +37,7 @@ internal sealed class MergeDecoder(GroupId target, StoreLimits limits, FaultPoin
         foreach (byte[] chunk in incoming.Chunks) checksum = Crc32C.Append(checksum, chunk);
         if (checksum != incoming.Checksum)
         {
-            problem = $"What {target} got of {incoming.Merge} is damaged: it has another checksum.";
+            problem = $"The content that {target} received in {incoming.Merge} is damaged: its checksum is wrong.";
             return null;
         }
         CatchUp(incoming);
@@ -43,7 +45,7 @@ internal sealed class MergeDecoder(GroupId target, StoreLimits limits, FaultPoin
         {
             GroupState? source = _undecodable is null ? _decoder.Complete() : null;
             if (source is not null && source.Descriptor == incoming.Source) return source;
-            problem = _undecodable ?? $"What {target} got of {incoming.Merge} is of {source!.Descriptor}.";
+            problem = _undecodable ?? $"In {incoming.Merge}, {target} received the content of {source!.Descriptor}.";
         }
         catch (InvalidDataException malformed)
         {

@@ -13,7 +13,7 @@ public enum MergeOutcome : byte
     /// <summary>This group was the target and now owns the source's keys.</summary>
     Taken = 1,
 
-    /// <summary>Nothing changed hands, and never will in that merge.</summary>
+    /// <summary>The merge was cancelled permanently, and no keys moved.</summary>
     Abandoned = 2,
 }
 
@@ -31,7 +31,8 @@ public sealed record MergeState(MergeId Last, MergeOutcome Outcome, FrozenMerge?
     public static readonly MergeState None = new(default, MergeOutcome.None, null, null);
 
     /// <summary>
-    /// The state after a merge has ended, without any freeze or content of that merge or an older one.
+    /// Returns the state after a merge has ended. Any freeze or received content from that merge or an older one is
+    /// cleared.
     /// </summary>
     internal MergeState Ended(MergeId merge, MergeOutcome outcome) => new(merge, outcome,
         Frozen?.Merge <= merge ? null : Frozen, Incoming?.Merge <= merge ? null : Incoming);
@@ -62,10 +63,10 @@ public sealed class IncomingMerge
 
     public long TotalBytes { get; }
 
-    /// <summary>CRC-32C of the whole.</summary>
+    /// <summary>The CRC-32C of the complete content.</summary>
     public uint Checksum { get; }
 
-    /// <summary>Where the next part begins.</summary>
+    /// <summary>The offset of the next expected chunk.</summary>
     public long NextOffsetBytes { get; }
 
     public bool IsComplete => NextOffsetBytes == TotalBytes;

@@ -1,14 +1,15 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A group's record of an unfinished transaction over several groups. Never changes, so snapshots share it.
+/// The data that one group stores about an unfinished multi-group transaction: either a prepared part or a commit
+/// record. Instances are immutable, so snapshots can share them.
 /// </summary>
 internal abstract record OpenTransaction(TransactionId Id)
 {
-    /// <summary>The bytes that <see cref="Write"/> adds.</summary>
+    /// <summary>The number of bytes that <see cref="Write"/> produces.</summary>
     public abstract int EncodedBytes { get; }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null if it is malformed.</summary>
+    /// <summary>Decodes the output of <see cref="Write"/>; null if the bytes are malformed.</summary>
     public static OpenTransaction? Read(ReadOnlySpan<byte> bytes, StoreLimits limits)
     {
         var reader = new ByteReader(bytes);
@@ -21,20 +22,28 @@ internal abstract record OpenTransaction(TransactionId Id)
         };
     }
 
-    /// <summary>Writes it into a snapshot.</summary>
+    /// <summary>Encodes this instance for a snapshot.</summary>
     public abstract void Write(ByteBuffer buffer);
 
     /// <summary>
-    /// The share that belongs to a group. Returns this instance if all of it belongs there, and null if none does.
+    /// Restricts this instance to the keys in a group's range, as a split requires. Returns the same instance if all
+    /// its keys are in the range, and null if none are.
     /// </summary>
     public abstract OpenTransaction? Within(GroupDescriptor group, StoreLimits limits);
 }
 
-/// <summary>A part whose conditions held. Its keys are locked, and its writes wait for the decision.</summary>
-/// <param name="Prepare">The operation; <paramref name="Content"/> points into it.</param>
-/// <param name="Version">The version that its rows get. The client knows it before the rows are written.</param>
-/// <param name="PreparedAtMilliseconds">In group time; times to live count from it. A merge can make it
-/// negative.</param>
+/// <summary>
+/// One group's part of a transaction, after its conditions were checked successfully. Its keys are locked, and its
+/// writes are held until the transaction commits or aborts.
+/// </summary>
+/// <param name="Prepare">The encoded Prepare operation. <paramref name="Content"/> points into these bytes.</param>
+/// <param name="Version">
+/// The version that the written rows will get. The client learns it before the rows are written.
+/// </param>
+/// <param name="PreparedAtMilliseconds">
+/// The group time at which the part was prepared. Each row's time to live starts then. The value can become negative
+/// when a merge converts it to the target group's time.
+/// </param>
 internal sealed record PreparedPart(
     byte[] Prepare, TransactionContent Content, ulong Version, long PreparedAtMilliseconds)
     : OpenTransaction(TransactionStep.Of(Prepare).Id)
@@ -74,9 +83,10 @@ internal sealed record PreparedPart(
 }
 
 /// <summary>
-/// Says that a transaction has committed. It stays with its key until all prepared parts are finished.
+/// Records that a transaction has committed. Whichever group owns the deciding key keeps this record until all prepared
+/// parts are finished.
 /// </summary>
-/// <param name="Parts">The <see cref="KeyBounds"/> of those parts.</param>
+/// <param name="Parts">The encoded <see cref="KeyBounds"/> of each prepared part.</param>
 internal sealed record CommitRecord(TransactionId Id, byte[] DecidingKey, byte[] Parts) : OpenTransaction(Id)
 {
     public override int EncodedBytes =>

@@ -8,8 +8,9 @@ internal sealed class OpenTransactions
     private readonly Dictionary<TransactionId, CommitRecord> _commits = [];
 
     /// <summary>
-    /// Transactions of a lower epoch can no longer commit here. By raising the epoch, a group aborts a transaction for
-    /// good without keeping a record of it. Invariant: it never falls for any key, whatever group owns the key.
+    /// Transactions with a lower epoch can no longer commit here. By raising the epoch, a group aborts a transaction
+    /// permanently without keeping a record of it. Invariant: the epoch that applies to a key never decreases, even
+    /// when the key moves to another group.
     /// </summary>
     public long Epoch { get; private set; }
 
@@ -40,7 +41,7 @@ internal sealed class OpenTransactions
         EncodedBytes += SnapshotFormat.PartBytes + open.EncodedBytes;
     }
 
-    /// <summary>Adds what a snapshot or a merge brings.</summary>
+    /// <summary>Adds the open transactions from a snapshot or from the source of a merge.</summary>
     public void Add(TransactionsSnapshot others)
     {
         RaiseEpoch(others.Epoch);
@@ -74,7 +75,7 @@ internal sealed class OpenTransactions
 /// <param name="All">In the order of their ids; the parts of a transaction come before its commit record.</param>
 internal sealed record TransactionsSnapshot(long Epoch, OpenTransaction[] All)
 {
-    /// <summary>The share that belongs to one side of a split.</summary>
+    /// <summary>Restricts the transactions to the keys of one of the two groups that result from a split.</summary>
     public TransactionsSnapshot Within(GroupDescriptor group, StoreLimits limits) =>
         this with { All = [.. All.Select(open => open.Within(group, limits)).OfType<OpenTransaction>()] };
 

@@ -6,9 +6,9 @@ namespace Orleans.Raft.KeyValue;
 internal readonly record struct Outcome(AnswerStatus Status, byte[]? Value = null, FoundVersion Version = default)
 {
     /// <summary>
-    /// Whether a retry must get the same answer. An unrecorded outcome changed nothing, so the write may be tried
-    /// again. WrongRange is recorded: the client then sends the write elsewhere, and a late copy must not apply here
-    /// after a merge brings the key back.
+    /// Whether the session records this outcome, so that a retry gets the same answer. An unrecorded outcome changed
+    /// nothing, so the write may be tried again. WrongRange is recorded because the client then sends the write to
+    /// another group. A delayed duplicate must not be applied here if a merge later brings the key back.
     /// </summary>
     public bool IsRecorded => Status is AnswerStatus.Ok or AnswerStatus.Mismatch or AnswerStatus.WrongRange
         or AnswerStatus.ValueTooLarge or AnswerStatus.KeyTooLarge or AnswerStatus.BatchTooLarge

@@ -3,8 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A client's session in a group: which of its writes were applied, and their answers until it has
-/// acknowledged them.</summary>
+/// <summary>
+/// A client's session in a group. It tracks which writes were applied, and keeps their answers until the client
+/// acknowledges them.
+/// </summary>
 internal sealed class Session
 {
     private const int OverheadBytes = 160;
@@ -55,12 +57,15 @@ internal sealed class Session
     /// </summary>
     public GroupId UsedBy { get; set; }
 
-    /// <summary>Invariant: the state changes only sessions that carry its own present stamp; all others belong to
-    /// snapshots too.</summary>
+    /// <summary>
+    /// The copy-on-write generation. Invariant: a session is modified in place only if its stamp equals the session
+    /// table's current stamp. Any other session is shared with a snapshot.
+    /// </summary>
     public long Stamp { get; }
 
-    /// <summary>The lowest sequence number not yet acknowledged. Invariant: no answer below it is kept; it never goes
-    /// back.</summary>
+    /// <summary>
+    /// The lowest sequence number not yet acknowledged. Invariant: it never decreases, and no answer below it is kept.
+    /// </summary>
     public ulong First { get; private set; }
 
     /// <summary>Bytes of the values in kept answers.</summary>
@@ -84,7 +89,9 @@ internal sealed class Session
     public void Touch(long groupTimeMilliseconds, GroupId group) =>
         (LastUsedMilliseconds, UsedBy) = (groupTimeMilliseconds, group);
 
-    /// <summary>Drops the answers below a sequence number; a lower one than before changes nothing.</summary>
+    /// <summary>
+    /// Drops the answers below a sequence number. Does nothing if a higher number was already acknowledged.
+    /// </summary>
     public void Acknowledge(ulong first)
     {
         if (first <= First) return;
@@ -93,7 +100,7 @@ internal sealed class Session
         First = first;
     }
 
-    /// <summary>The kept answer of a write that is not below <see cref="First"/>.</summary>
+    /// <summary>Finds the kept answer to a write. The sequence number must be at least <see cref="First"/>.</summary>
     public bool TryGetKept(ulong sequence, out Outcome outcome)
     {
         outcome = default;
@@ -103,7 +110,9 @@ internal sealed class Session
         return _statuses[slot] != 0;
     }
 
-    /// <summary>Keeps an answer. The caller has checked the window.</summary>
+    /// <summary>
+    /// Stores an answer. The caller has checked that the sequence number is within the session's window.
+    /// </summary>
     public void Keep(ulong sequence, Outcome outcome)
     {
         if (sequence - First >= (ulong)_statuses.Length) Grow((int)(sequence - First) + 1);
@@ -118,9 +127,9 @@ internal sealed class Session
     }
 
     /// <summary>
-    /// Adds the answers that another group kept for the same session. If both have an answer for a number, WrongRange
-    /// gives way, since the other answer says what happened to the write. Any other two agree unless the client reused
-    /// the number; then this group's answer stays.
+    /// Adds the answers that another group kept for the same session. If both groups answered the same sequence number
+    /// and one answer is WrongRange, the other answer wins, since it says what happened to the write. Otherwise the
+    /// answers can differ only if the client reused the number, and this group's answer is kept.
     /// </summary>
     public void Unite(Session other, long lastUsedMilliseconds)
     {

@@ -10,19 +10,24 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
     private readonly Dictionary<ulong, Session> _sessions = [];
 
     /// <summary>
-    /// For each group that opened sessions, the newest one that was used here, or in a group merged into this one, and
-    /// has expired. A missing session up to that number may have had writes that are now forgotten.
+    /// Maps each group that opened sessions to its highest session number that was used here (or in a group merged into
+    /// this one) and has since expired. An unknown session up to that number may have made writes whose answers are no
+    /// longer kept.
     /// </summary>
     private readonly SortedDictionary<GroupId, uint> _forgotten = [];
 
-    /// <summary>Invariant: no session expires before this group time. Only saves work: the answers do not depend on
-    /// it.</summary>
+    /// <summary>
+    /// Invariant: no session expires before this group time. This is only an optimization and never affects an answer.
+    /// </summary>
     private long _nextExpiryMilliseconds = long.MaxValue;
 
     /// <summary>Grows with every snapshot; see <see cref="Session.Stamp"/>.</summary>
     public long Stamp { get; private set; } = stamp;
 
-    /// <summary>Ids are never used twice, so an expired session is never taken for a new one.</summary>
+    /// <summary>
+    /// The number of the next session. Numbers are never reused, so an expired session cannot be mistaken for a new
+    /// one.
+    /// </summary>
     public uint NextNumber { get; private set; } = nextNumber;
 
     public long MemoryBytes { get; private set; }
@@ -52,7 +57,7 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
     /// <summary>Opens a session; null if there are too many.</summary>
     public SessionId? Open(GroupState group, long timeoutMilliseconds)
     {
-        // Should the ids ever run out, no session opens any more; those that are open go on.
+        // If the ids ever run out, no new session can be opened, but existing sessions keep working.
         if (Count >= group.Limits.MaxSessions || NextNumber == uint.MaxValue) return null;
         SessionId id = SessionId.Of(group.Descriptor.Group, NextNumber++);
         Add(new Session(id.Value, timeoutMilliseconds, group.GroupTimeMilliseconds, Stamp));
@@ -73,7 +78,7 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
     {
         if (timeMilliseconds < _nextExpiryMilliseconds) return;
         _nextExpiryMilliseconds = long.MaxValue;
-        // Which of them expire does not depend on the order in which they are looked at.
+        // The iteration order does not affect which sessions expire.
         foreach (Session session in _sessions.Values)
         {
             if (session.IsExpiredAt(timeMilliseconds))
@@ -98,7 +103,8 @@ internal sealed class SessionTable(uint nextNumber = 1, long stamp = 1)
 
     /// <summary>
     /// Combines both groups' sessions and their kept answers. A session that only one group has is dropped if it may
-    /// have expired in the other, because a late retry of a write applied there would not be recognized.
+    /// have expired in the other group. Otherwise a late retry of a write that the other group applied would not be
+    /// recognized as a duplicate.
     /// </summary>
     public List<Session>? UniteWith(SessionTable theirs, GroupState source, GroupState target, out string? problem)
     {

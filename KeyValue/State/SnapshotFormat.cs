@@ -5,8 +5,8 @@ namespace Orleans.Raft.KeyValue;
 /// version 3, which older programs read.
 /// </summary>
 /// <remarks>
-/// Numbers are little-endian, with their size in bytes. A block is a varint length and the bytes. Only version 4 has
-/// the parts in square brackets.
+/// Numbers are little-endian, and each field name below is followed by its size in bytes. A block is a varint length
+/// followed by that many bytes. Only version 4 has the parts in square brackets.
 /// <code>
 /// content  = magic 4, version 4, head length 4, head, chunk*, session* (by id), family*, [open], end magic 4
 /// head     = descriptor block, limits block, term 8, index 8, group time 8, next session 4, session count 4,
@@ -37,7 +37,9 @@ internal sealed record SnapshotFormat(uint Version)
     public const int HeadNumbersBytes = 47;
     public const int ForgottenBytes = 8;
 
-    /// <summary>Keeps the head far below its bound.</summary>
+    /// <summary>
+    /// The maximum number of expired-session entries. It keeps the snapshot's head far below its size limit.
+    /// </summary>
     public const int MaxForgotten = 65_536;
     public const int SessionBytes = 40;
     public const int FamilyBytes = 9;
@@ -64,7 +66,7 @@ internal sealed record SnapshotFormat(uint Version)
     public static SnapshotFormat For(FeatureLevel level) =>
         level.Number >= FeatureLevel.Versions ? WithVersions : WithoutVersions;
 
-    /// <exception cref="InvalidDataException">This program does not know it.</exception>
+    /// <exception cref="InvalidDataException">This program does not support the format version.</exception>
     public static SnapshotFormat Of(uint version) => version switch
     {
         3 => WithoutVersions,
