@@ -14,7 +14,7 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
     private FrameWriter _pending = NewFrame(header);
     private FrameWriter _sending = NewFrame(header);
 
-    // Invariant: at most one frame is with the network; set and cleared under the lock.
+    // Invariant: at most one frame is in flight. This flag is set and cleared under the lock.
     private bool _inFlight;
     private long _appended;
     private long _dropped;

@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// All of a node's links. Each peer has two: one for the consensus itself and one for snapshot parts, so that a large
-/// snapshot never holds up a heartbeat. Any thread may call its members.
+/// All of a node's links. Each peer has two: one for ordinary Raft messages and one for snapshot chunks, so that a
+/// large snapshot never delays a heartbeat. Thread-safe.
 /// </summary>
 internal sealed class PeerLinks(
     ClusterId cluster, FormationNode self, INetwork network, NodeDirectory directory, ILogger logger)
@@ -13,7 +13,7 @@ internal sealed class PeerLinks(
     private const int MaxPendingBytes = 64 << 20;
     private const int MaxPendingSnapshotBytes = 4 << 20;
 
-    // Replaced as a whole.
+    // Never modified in place, only replaced.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
 
     private volatile bool _hasUnsent;
@@ -46,7 +46,7 @@ internal sealed class PeerLinks(
 
     public void Flush()
     {
-        // Both are cleared first: a message that comes too late for this flush then schedules the next one.
+        // Clear both flags first, so that a message that arrives too late for this flush schedules the next one.
         _hasUnsent = false;
         Interlocked.Exchange(ref _flushIsScheduled, false);
         foreach (Peer peer in _peers.All)
