@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>One run with its directory and its report, as the command line and the tests start it.</summary>
+/// <summary>A chaos run, including its data directory and its report. Used by the command line and by tests.</summary>
 /// <param name="Host"><c>silos</c> or <c>embedded</c>.</param>
 /// <param name="Faults">Kinds of faults; null for all that the host and this machine permit.</param>
 /// <param name="Data">An empty directory; null for a new one, removed if all is well.</param>
@@ -17,15 +17,17 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
     /// <summary>Opens a host, given a directory and a number of clients; null to open the named host.</summary>
     public Func<string, int, IChaosHost>? Open { get; init; }
 
-    /// <summary>The program and options that choose the host, for the line that says how to run the same again.</summary>
+    /// <summary>
+    /// The program and the options that select the host. They are printed in the command that repeats the run.
+    /// </summary>
     public string Program { get; init; } = $"Tests/Chaos -c Release -- --host {Host}";
 
-    /// <summary>The option by which that program takes <see cref="Faults"/>.</summary>
+    /// <summary>The name of the command-line option that sets <see cref="Faults"/>.</summary>
     public string FaultsOption { get; init; } = "--faults";
 
-    /// <returns>Whether all was well.</returns>
-    /// <exception cref="ArgumentException">An option makes no sense.</exception>
-    /// <exception cref="OperationCanceledException">It was interrupted before anything was found.</exception>
+    /// <returns>Whether all checks passed.</returns>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    /// <exception cref="OperationCanceledException">The run was interrupted before any check failed.</exception>
     public async Task<bool> RunAsync(Action<string> report, CancellationToken interrupt)
     {
         if (Duration < TimeSpan.Zero || Duration > MaxDuration)

@@ -5,14 +5,16 @@ using Orleans.Raft.Linearizability;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>The duration, load and faults of a run.</summary>
-/// <param name="Duration">The minimum. The run goes on until it has done enough for a verdict.</param>
+/// <param name="Duration">The minimum duration. The run goes on until it has done enough for a verdict.</param>
 /// <param name="Clients">Clients whose histories are checked.</param>
 /// <param name="OperationsPerSecond">The maximum for all clients together.</param>
 /// <param name="Kinds">Kinds of faults; empty for no faults.</param>
 public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, double OperationsPerSecond,
     IReadOnlyList<string> Kinds)
 {
-    /// <summary>The number of clients that make unique writes, in addition to those with histories.</summary>
+    /// <summary>
+    /// The number of clients that make unique writes, in addition to the clients that record histories.
+    /// </summary>
     public const int Writers = 2;
 
     /// <summary>
@@ -37,7 +39,7 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
 }
 
 /// <summary>What a run did and found.</summary>
-/// <param name="Failures">Must be empty.</param>
+/// <param name="Failures">The checks that failed; empty if the run passed.</param>
 public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, int Unique,
     IReadOnlyDictionary<string, int> Faults, IReadOnlyList<string> Failures);
 
@@ -68,7 +70,8 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
     private Func<string> _awaited = () => "";
 
     /// <summary>
-    /// Says why a history proves too little; null if it proves enough or the end of the run cut it short.
+    /// Returns the reason why a history is inconclusive. Returns null if the history is conclusive, or was cut short by
+    /// the end of the run.
     /// </summary>
     public static string? FindWeakness(IReadOnlyList<HistoryEntry> entries)
     {
@@ -79,8 +82,10 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             + $"outcome, more than {MaxUnknownShare:P0}; it says too little");
     }
 
-    /// <summary>Ends by <see cref="ChaosOptions.Limit"/>, and leaves nothing running in the background.</summary>
-    /// <exception cref="OperationCanceledException">It was interrupted before anything was found.</exception>
+    /// <summary>
+    /// Finishes within <see cref="ChaosOptions.Limit"/>, and leaves nothing running in the background.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The run was interrupted before any check failed.</exception>
     public async Task<ChaosResult> RunAsync(CancellationToken interrupt)
     {
         foreach ((string kind, string reason) in host.Impossible) Say($"left out: {kind}: {reason}");
@@ -188,7 +193,10 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             await Task.Delay(poll, end);
     }
 
-    /// <summary>Waits for the faults first, since they undo their damage. Then calls end or are cut off.</summary>
+    /// <summary>
+    /// Shuts the run down. First waits for the current fault to be undone, then for the clients' last calls. Calls that
+    /// are still running after that are aborted.
+    /// </summary>
     private async Task EndAsync(Nemesis nemesis, Task breaking, Task load, CancellationToken end)
     {
         string late = $"after {options.EndLimit.TotalSeconds:F0} s";
@@ -272,7 +280,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             }
             catch (UnavailableException failure)
             {
-                return [$"what was written cannot be read back: {failure.Message}"];
+                return [$"the written data cannot be read back: {failure.Message}"];
             }
         }
     }

@@ -3,10 +3,12 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Breaks the store and mends it, again and again: first every kind of fault once, then as the seed draws
-/// them.</summary>
+/// <summary>
+/// Repeatedly injects a fault and undoes it. Every kind of fault occurs once first; after that, the kinds are chosen at
+/// random from the seed.
+/// </summary>
 /// <param name="options">Lists the kinds of faults to draw from. The host must support all of them.</param>
-/// <param name="pace">Faults begin while clients are busy.</param>
+/// <param name="pace">Used to start each fault while the clients are busy.</param>
 /// <param name="say">Receives one line for each action.</param>
 public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Action<string> say)
 {
@@ -23,9 +25,9 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
     /// <summary>The event that the nemesis is waiting for, as timeout messages show it.</summary>
     public string Awaited { get; private set; } = "the first fault";
 
-    /// <summary>Goes on until it is told to stop, and ends only when what it broke is mended.</summary>
+    /// <summary>Injects faults until it is told to stop. Returns only after the last fault has been undone.</summary>
     /// <param name="end">Also aborts the fault in progress.</param>
-    /// <exception cref="ChaosException">Something stays broken.</exception>
+    /// <exception cref="ChaosException">The store did not recover from a fault.</exception>
     public async Task RunAsync(CancellationToken stop, CancellationToken end)
     {
         if (options.Kinds.Count == 0) return;
@@ -96,5 +98,5 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
         or ChildGoneException or UnavailableException or ChaosException;
 }
 
-/// <summary>The store does not come back from a fault, or does not answer.</summary>
+/// <summary>Thrown when the store does not recover from a fault, or does not answer.</summary>
 public sealed class ChaosException(string message, Exception? inner = null) : Exception(message, inner);

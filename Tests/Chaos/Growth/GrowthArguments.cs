@@ -13,7 +13,7 @@ namespace Orleans.Raft.Growth;
 public sealed record GrowthPlan(int Groups, int Rows, int ValueBytes, TimeSpan Rest, TimeSpan EvenOut, int Clients,
     double OperationsPerSecond, int Seed, bool Verbose);
 
-/// <summary>The command line, on every host.</summary>
+/// <summary>The command line of a growth run, which is the same for every host.</summary>
 public sealed class GrowthArguments
 {
     private readonly Option<int> _groups = StrictCommandLine.Number("--groups", 16, 4, 256, "Groups to grow to.");

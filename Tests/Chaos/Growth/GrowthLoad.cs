@@ -10,9 +10,9 @@ using OperationKind = Orleans.Raft.Linearizability.OperationKind;
 namespace Orleans.Raft.Growth;
 
 /// <summary>
-/// Clients that get, put, append, delete, compare and set, and scan a few keys of all groups, and remember what they
-/// were told. One history follows another, each on new keys, so that each is small enough to be checked. A scan covers
-/// one key, because a scan over several groups is not atomic.
+/// Clients that get, put, append, delete, compare and set, and scan a few keys of all groups, and record the answers.
+/// One history follows another, each on new keys, so that each is small enough to be checked. A scan covers one key,
+/// because a scan over several groups is not atomic.
 /// </summary>
 public sealed class GrowthLoad(
     IReadOnlyList<IKeyValueStore> stores, double operationsPerSecond, int seed, PhaseTimes times)

@@ -7,10 +7,12 @@ namespace Orleans.Raft.Growth;
 /// <summary>The conditions that a growth run must meet.</summary>
 public static class GrowthRules
 {
-    /// <summary>The bytes of the largest node, as a multiple of the smallest's.</summary>
+    /// <summary>The maximum ratio between the bytes on the fullest node and the bytes on the emptiest node.</summary>
     public const double MostUneven = 1.3;
 
-    /// <summary>p99 while things move, as a multiple of that at rest.</summary>
+    /// <summary>
+    /// The maximum ratio between the p99 latency while groups or replicas move and the p99 latency at rest.
+    /// </summary>
     public const double MostSlowed = 5;
 
     /// <summary>With fewer requests, the p99 of a phase is meaningless.</summary>
@@ -42,7 +44,10 @@ public static class GrowthRules
         return (left.Descriptor.Group, right.Descriptor.Group);
     }
 
-    /// <summary>Why requests were slowed too much while things moved, or null.</summary>
+    /// <summary>
+    /// Returns a problem if moving groups or replicas slowed requests too much, or if there were too few requests to
+    /// tell. Otherwise returns null.
+    /// </summary>
     public static string? FindSlowness(double restMilliseconds, double movingMilliseconds, long restRequests,
         long movingRequests)
     {

@@ -9,7 +9,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>Grows a cluster while clients use it, and judges what they were told.</summary>
+/// <summary>Grows a cluster while clients use it, and checks the answers that they received.</summary>
 /// <param name="directory">Receives the pictures of violations.</param>
 public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string directory, Action<string> print)
 {
@@ -27,10 +27,13 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
     private readonly PhaseTimes _times = new();
     private readonly List<string> _problems = [];
 
-    /// <summary>How many clients a host must have: those with histories, then those that write.</summary>
+    /// <summary>
+    /// The number of clients that a host must provide: first the clients that record histories, then the clients that
+    /// make unique writes.
+    /// </summary>
     public static int AllClients(GrowthPlan plan) => plan.Clients + Writers;
 
-    /// <summary>Whether all is well.</summary>
+    /// <summary>Returns whether all checks passed.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellation)
     {
         await host.StartAsync(Say, cancellation);

@@ -2,12 +2,12 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>A cluster of three nodes that can be given more.</summary>
+/// <summary>A cluster that starts with three nodes, and to which more nodes can be added.</summary>
 public interface IGrowthHost : IAsyncDisposable
 {
     IClusterAdministration Administration { get; }
 
-    /// <summary>Null if a node is not added by a command of the shell.</summary>
+    /// <summary>Lets the shell add nodes; null if this host cannot add nodes through the shell.</summary>
     INodeControl? Nodes { get; }
 
     /// <summary>Starts the first three nodes, and returns when they serve.</summary>
@@ -16,6 +16,6 @@ public interface IGrowthHost : IAsyncDisposable
     /// <summary>A client with sessions of its own.</summary>
     IKeyValueStore StoreOf(int client);
 
-    /// <summary>Adds a node where the shell cannot.</summary>
+    /// <summary>Adds a node, on a host that cannot add nodes through the shell.</summary>
     Task AddNodeAsync(Action<string> say, CancellationToken cancellation);
 }

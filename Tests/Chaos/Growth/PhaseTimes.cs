@@ -29,8 +29,8 @@ public sealed class PhaseTimes
     }
 
     /// <summary>
-    /// The latencies of all phases in which things move, or of the fastest phase at rest. The fastest is used because
-    /// the first phase includes the warm-up.
+    /// The latencies of all phases in which groups or replicas move, or of the fastest phase at rest. The fastest is
+    /// used because the first phase includes the warm-up.
     /// </summary>
     public LatencyHistogram Of(bool moves)
     {
@@ -47,7 +47,7 @@ public sealed class PhaseTimes
         }
     }
 
-    /// <summary>One line a phase.</summary>
+    /// <summary>Returns one line per phase.</summary>
     public IReadOnlyList<string> Describe()
     {
         lock (_lock)

@@ -4,8 +4,9 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>
-/// The embedded host as a child process. A kill or stop of the process takes all nodes at once; single nodes are killed
-/// and isolated through the host's own fault control. Groups are split and merged by its administrators' interface.
+/// Runs the embedded host as a child process. Killing or pausing the process affects all nodes at once. Single nodes
+/// are killed and isolated through the host's fault control. Groups are split and merged through its administration
+/// interface.
 /// </summary>
 public sealed class EmbeddedChaosHost : IChaosHost
 {
@@ -112,8 +113,8 @@ public sealed class EmbeddedChaosHost : IChaosHost
     }
 
     /// <summary>
-    /// Splits a group between its keys in use and merges the two again. It waits for at least one merge of the run to
-    /// finish. Later merges may still be running when the next fault begins.
+    /// Splits a group in the middle of the keys in use, then merges the two halves again. Waits for the run's first
+    /// merge to finish. Later merges may still be running when the next fault begins.
     /// </summary>
     private async Task MergeAsync(Random random, Action<string> say, CancellationToken cancellation)
     {
@@ -132,7 +133,9 @@ public sealed class EmbeddedChaosHost : IChaosHost
         while (!_hasMerged);
     }
 
-    /// <summary>Asks until the controller, which an earlier fault may have left without a leader, answers.</summary>
+    /// <summary>
+    /// Repeats a request until the controller answers. An earlier fault may have left the controller without a leader.
+    /// </summary>
     private async Task<string[]> AskAsync(string verb, string[] words, CancellationToken cancellation)
     {
         while (true)

@@ -2,11 +2,11 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Breaks something, waits, and mends it again.</summary>
+/// <summary>Injects a fault, waits, and undoes the fault.</summary>
 /// <param name="say">Receives one line for each action, as it happens.</param>
 public delegate Task Fault(Random random, Action<string> say, CancellationToken cancellation);
 
-/// <summary>The store under test, in processes that can be broken.</summary>
+/// <summary>The store under test, running in processes into which faults can be injected.</summary>
 public interface IChaosHost : IAsyncDisposable
 {
     /// <summary>The faults that this host supports, by kind.</summary>
@@ -17,8 +17,10 @@ public interface IChaosHost : IAsyncDisposable
 
     Task StartAsync(CancellationToken cancellation);
 
-    /// <summary>Each client has sessions of its own. Usable while the store is down: calls wait for it, as long as it
-    /// may come back.</summary>
+    /// <summary>
+    /// Returns the given client, which has its own sessions. It can be used while the store is down: calls wait as long
+    /// as the store may still restart.
+    /// </summary>
     IKeyValueStore StoreOf(int client);
 
     /// <summary>Ends all running and waiting calls, and refuses later ones.</summary>

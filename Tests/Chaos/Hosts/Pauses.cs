@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Chaos;
 
 /// <summary>
-/// Draws how long a process is stopped. Both durations exceed the election timeout of 0.5 s. The longer one also
-/// exceeds the time that a disk may hang.
+/// Randomly chooses one of two durations for which a process is paused. Both exceed the election timeout of 0.5 s. The
+/// longer one also exceeds the time that a disk may hang.
 /// </summary>
 public static class Pauses
 {

@@ -5,11 +5,11 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Fills the small disk of the last node while writes go on, and gives the room back.</summary>
+/// <summary>Fills the small disk of the last node while writes go on, and then frees the space again.</summary>
 /// <param name="node">The node that owns the disk.</param>
 /// <param name="store">Takes the writes that make the log grow.</param>
 /// <param name="statusAsync">Returns the status of the nodes.</param>
-/// <param name="restartAsync">Starts the node again, as its operator has to if it stopped.</param>
+/// <param name="restartAsync">Restarts the node, as an operator must do if the node has stopped.</param>
 public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore store,
     Func<Task<IReadOnlyList<NodeReport>>> statusAsync, Func<CancellationToken, Task> restartAsync)
 {
@@ -17,8 +17,8 @@ public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore s
     private const long LeastDiskBytes = 32 << 20;
 
     /// <summary>
-    /// An operation leaves about 5 bytes behind for good (measured). This allows several times that, because two
-    /// snapshots and the log may each hold a copy.
+    /// Each operation permanently adds about 5 bytes of data (measured). The allowance is several times larger, because
+    /// two snapshots and the log may each hold a copy.
     /// </summary>
     private const double BytesPerOperation = 32;
 
@@ -38,7 +38,7 @@ public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore s
         TimeSpan duration = TimeSpan.FromSeconds(2 + random.NextDouble() * 3);
         say($"full: no room on the disk of {node} for {duration.TotalSeconds:F1} s");
         Task growing = Task.CompletedTask;
-        // Whatever happens, the room comes back, and nobody goes on writing.
+        // Even after an exception, the space must be freed and the background writes must end.
         try
         {
             disk.Fill();
@@ -72,7 +72,7 @@ public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore s
             }
             catch (Exception refused) when (refused is UnavailableException or OutcomeUnknownException)
             {
-                // One write more or less makes no difference.
+                // These writes only make the log grow, so a failed write does not matter.
             }
         }
     }

@@ -20,8 +20,10 @@ public sealed class StoreLink(int clients) : IDisposable
     private RemoteStore[] Stores =>
         _stores ??= [.. Enumerable.Range(0, clients).Select(i => new RemoteStore(i, UpAsync))];
 
-    /// <summary>Starts a process and lets calls go to it. If it does not come up, calls are refused from here on:
-    /// nobody waits for it in vain.</summary>
+    /// <summary>
+    /// Starts a process and directs calls to it. If the process fails to start, all calls are refused from then on, so
+    /// that no caller waits for ever.
+    /// </summary>
     public async Task StartAsync(Func<Task<StoreProcess>> startAsync)
     {
         try
@@ -98,8 +100,8 @@ public sealed class StoreLink(int clients) : IDisposable
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
-/// <summary>A node as the store's status has it.</summary>
-/// <param name="Problem">What is wrong with it; empty if nothing is.</param>
+/// <summary>A node as reported in the store's status.</summary>
+/// <param name="Problem">The node's problem; empty if it has none.</param>
 public sealed record NodeReport(string Node, bool IsUp, string Problem)
 {
     /// <summary>Whether the node needs a restart before it can work again.</summary>
@@ -109,7 +111,7 @@ public sealed record NodeReport(string Node, bool IsUp, string Problem)
         $"{Node} is {(IsUp ? "up" : "down")}{(Problem.Length > 0 ? $": {Problem}" : "")}";
 }
 
-/// <summary>A replica as the store's status has it.</summary>
+/// <summary>A replica as reported in the store's status.</summary>
 public sealed record ReplicaReport(string Group, string Node, string Role, ulong Term, ulong Commit, ulong Applied)
 {
     public bool Leads => Role == "leader";

@@ -2,7 +2,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Ledger;
 
-/// <summary>The embedded host as a child process: a kill takes all its nodes at once.</summary>
+/// <summary>Runs the embedded host as a child process. Killing the process kills all nodes at once.</summary>
 public sealed class EmbeddedHost(string dataDirectory) : ILedgerHost
 {
     private ShellProcess? _shell;

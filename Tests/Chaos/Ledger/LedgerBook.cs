@@ -15,7 +15,9 @@ public sealed class LedgerBook(ulong seed)
 
     public int Acknowledged { get; private set; }
 
-    /// <summary>Makes the next write: every key is written once, so any lost acknowledgement shows.</summary>
+    /// <summary>
+    /// Creates the next write. Every key is written only once, so no later write can hide a lost one.
+    /// </summary>
     public int Next()
     {
         _acknowledged.Add(false);
@@ -30,7 +32,7 @@ public sealed class LedgerBook(ulong seed)
 
     public bool IsAcknowledged(int write) => _acknowledged[write];
 
-    /// <summary>Keys spread over all groups of a store that divides printable ASCII.</summary>
+    /// <summary>The key of a write. The keys cover all groups of a store whose ranges divide printable ASCII.</summary>
     public static string KeyOf(int write) =>
         FirstCharacters[write % FirstCharacters.Length] + write.ToString("d8", CultureInfo.InvariantCulture);
 

@@ -9,7 +9,9 @@ public enum KillReach
     /// <summary>The shell died with the store; both are started anew.</summary>
     StoreAndShell,
 
-    /// <summary>The shell lives; nobody answers it before the store is started again.</summary>
+    /// <summary>
+    /// Only the store died. The shell keeps running, but gets no answers until the store is restarted.
+    /// </summary>
     Store,
 
     /// <summary>Only a part of the store died. The rest keeps serving.</summary>
@@ -52,7 +54,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
         {
             int target = book.Acknowledged + perLife;
             while (book.Acknowledged < target) await WriteAsync(shell);
-            // Vary the position in the window at which the kill happens.
+            // Vary the point at which the kill falls within the window of outstanding writes.
             for (int more = book.Draw(1, Window); more > 0; more--) await WriteAsync(shell);
             await host.KillAsync(book);
             long killed = Stopwatch.GetTimestamp();
@@ -98,7 +100,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
         return shell;
     }
 
-    /// <summary>Fills the window of writes under way and takes one answer.</summary>
+    /// <summary>Sends writes until the window of outstanding writes is full, then reads one answer.</summary>
     private async Task WriteAsync(ShellProcess shell)
     {
         while (_underWay.Count < Window)

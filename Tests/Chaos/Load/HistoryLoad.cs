@@ -7,10 +7,11 @@ using OperationKind = Orleans.Raft.Linearizability.OperationKind;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Clients that get, put, append, delete, compare and set, and scan a few keys of one group, and remember what
-/// they were told.</summary>
+/// <summary>
+/// Clients that get, put, append, delete, compare and set, and scan a few keys of one group, and record the answers.
+/// </summary>
 /// <param name="stores">One for each client.</param>
-/// <param name="window">Number of this history; makes its keys new.</param>
+/// <param name="window">The number of this history. It is part of the keys, so that each history uses new keys.</param>
 public sealed class HistoryLoad(IReadOnlyList<IKeyValueStore> stores, int window, int seed, Pace pace, Tally tally)
 {
     /// <summary>The number of keys in one history. It is small, so that clients contend.</summary>

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Keys over all groups of a store that divides printable ASCII.</summary>
+/// <summary>Spreads keys over all groups of a store whose ranges divide printable ASCII.</summary>
 public static class Keys
 {
     /// <summary>The first characters of keys, used in turn.</summary>

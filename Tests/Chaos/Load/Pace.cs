@@ -10,7 +10,9 @@ public sealed class Pace(double perSecond)
 {
     private const int Burst = 128;
 
-    /// <summary>Clients that cannot keep up rest, too. Otherwise they would keep the thread pool busy without end.</summary>
+    /// <summary>
+    /// Clients pause even if they cannot reach the rate. Otherwise they would keep the thread pool busy all the time.
+    /// </summary>
     private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(5);
 
     private readonly TimeSpan _period = TimeSpan.FromSeconds(Burst / perSecond);

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>Counts operations as they end; for any number of threads.</summary>
+/// <summary>Counts operations as they end. Thread-safe.</summary>
 public sealed class Tally
 {
     private readonly Lock _lock = new();
@@ -13,7 +13,7 @@ public sealed class Tally
 
     public long Unknown { get; private set; }
 
-    /// <summary>Certainly not executed.</summary>
+    /// <summary>The number of operations that were definitely not executed.</summary>
     public long Refused { get; private set; }
 
     public long Total
@@ -27,7 +27,9 @@ public sealed class Tally
     /// <summary>The longest time without an acknowledged write.</summary>
     public TimeSpan LongestGap { get; private set; }
 
-    /// <summary>Clients begin: the time without an acknowledged write counts from here.</summary>
+    /// <summary>
+    /// Call this when the clients start. The time without an acknowledged write is measured from now.
+    /// </summary>
     public void Begin() => _lastWrite = Elapsed;
 
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_start);

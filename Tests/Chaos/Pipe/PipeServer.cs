@@ -6,7 +6,7 @@ namespace Orleans.Raft.Chaos;
 
 /// <summary>Serves clients of the store over this process's standard streams: many requests at a time, until the input
 /// ends.</summary>
-/// <param name="faults">Null if nodes cannot be broken from here.</param>
+/// <param name="faults">Null if this process cannot inject faults into nodes.</param>
 public sealed class PipeServer(
     IReadOnlyList<IKeyValueStore> clients, IClusterAdministration administration, IFaultControl? faults) : IDisposable
 {
@@ -95,7 +95,7 @@ public sealed class PipeServer(
         }
     }
 
-    /// <summary>Makes one group of the two that meet at a key.</summary>
+    /// <summary>Merges the two groups whose ranges meet at a key.</summary>
     /// <param name="follow">Whether to wait until the merge has finished.</param>
     private async Task<string> MergeAsync(ReadOnlyMemory<byte> key, bool follow)
     {
@@ -119,7 +119,7 @@ public sealed class PipeServer(
 
     private Task BreakAsync(string verb, string[] words)
     {
-        IFaultControl control = faults ?? throw new NotSupportedException($"{verb}: nodes cannot be broken from here.");
+        IFaultControl control = faults ?? throw new NotSupportedException($"{verb}: faults cannot be injected here.");
         return verb switch
         {
             "kill" => control.KillAsync(new NodeName(words[0])),

@@ -4,8 +4,8 @@ using System.Text;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>
-/// The words of a line between this process and the store's. A request is NUMBER CLIENT VERB WORDS, its reply NUMBER
-/// OUTCOME WORDS. Replies come in any order. A word is text without spaces, or bytes.
+/// The line protocol between this process and the store's process. A request is NUMBER CLIENT VERB WORDS, its reply
+/// NUMBER OUTCOME WORDS. Replies come in any order. A word is text without spaces, or bytes.
 /// </summary>
 public static class PipeText
 {

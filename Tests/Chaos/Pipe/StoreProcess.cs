@@ -78,10 +78,10 @@ public sealed class StoreProcess : IDisposable
         };
     }
 
-    /// <summary>Sends SIGKILL and waits for the end.</summary>
+    /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
     public void Kill() => _process.Kill();
 
-    /// <summary>Kills it; calls under way end.</summary>
+    /// <summary>Kills the process, which ends all pending calls.</summary>
     public void Dispose() => _process.Dispose();
 
     private async Task<string[]> ExchangeAsync(int client, string verb, string[] words)
@@ -124,7 +124,7 @@ public sealed class StoreProcess : IDisposable
         }
         finally
         {
-            // However the reading ended, no call may be left waiting for an answer.
+            // No matter why reading stopped, no call may be left waiting for an answer.
             TaskCompletionSource<string[]>[] left;
             lock (_lock)
             {
