@@ -10,7 +10,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Growth.Silos;
 
-/// <summary>Silo processes on this machine's loopback, and a client of theirs in this one.</summary>
+/// <summary>Runs silo processes on this machine's loopback, and connects to them from the current process.</summary>
 internal sealed class SilosGrowthHost(string directory, int clients, bool verbose) : IGrowthHost
 {
     private const string ClusterId = "orleans-raft";

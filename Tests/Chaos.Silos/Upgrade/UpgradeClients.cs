@@ -44,8 +44,10 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         Console.WriteLine($"  kv of 0.1.0: {await appending} appends, each applied once");
     }
 
-    /// <summary>Splits a group, and writes enough for new snapshots and log segments. So each build gets to read all
-    /// that the other one writes.</summary>
+    /// <summary>
+    /// Splits a group, and writes enough for new snapshots and log segments. This makes each build read every kind of
+    /// data that the other build writes.
+    /// </summary>
     public async Task FillAsync()
     {
         byte[] key = [(byte)'#', (byte)++_fillings];

@@ -49,7 +49,7 @@ internal enum UpgradeCase
     /// <summary>Three silos with three slots in PostgreSQL.</summary>
     Slots,
 
-    /// <summary>Three silos with one slot, so that the last silo of 0.1.0 hosts none.</summary>
+    /// <summary>Three silos that share one slot, so that the last silo still running 0.1.0 hosts no slot.</summary>
     SpareSilo,
 }
 

@@ -58,7 +58,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
 
     private async Task UpgradeSpareSiloLastAsync(UpgradeClients clients)
     {
-        // A free slot goes to the silo whose name sorts first. So the last silo has none after its restart.
+        // A free slot goes to the silo whose name sorts first. So the last silo holds no slot after its restart.
         await UpgradeAsync(released.Silo, [2], "--allow-pause");
         await UpgradeAsync(_current, [0, 1], "--allow-pause");
         await clients.FillAsync();
@@ -103,7 +103,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await PostgresServer.WaitUntilAsync("0.1.0 refuses the upgraded replicas", async () =>
             (await File.ReadAllTextAsync(_firstLog)).Contains("The snapshot has version 4", StringComparison.Ordinal));
         _silos.Cluster.Kill(0);
-        // That attempt has done no harm.
+        // The failed start of 0.1.0 must have left the data usable for this build.
         await StartAsync(0, _current);
         Assert.Equal(0, await _silos.Cluster.TerminateAsync(0));
         Directory.Delete(_firstFolder, recursive: true);
@@ -114,11 +114,13 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
             StringComparison.Ordinal);
     }
 
-    /// <summary>Starts the first silo, which must end before it is ready, and returns its error.</summary>
+    /// <summary>
+    /// Starts the first silo, expects it to exit before it becomes ready, and returns its error message.
+    /// </summary>
     private async Task<string> RefusalAsync(string what, string program)
     {
         await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync(0, program));
-        // Waits for the end of its log.
+        // The silo has already failed. Kill is called only to wait until its log is complete.
         _silos.Cluster.Kill(0);
         string error = File.ReadLines(_firstLog).Last(line => line.StartsWith("ERR", StringComparison.Ordinal));
         Console.WriteLine($"  {what} is refused: {error}");

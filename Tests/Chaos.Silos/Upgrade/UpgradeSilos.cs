@@ -25,13 +25,15 @@ internal sealed class UpgradeSilos
 
     public SiloCluster Cluster { get; }
 
-    /// <summary>Applies to each silo from its next start on.</summary>
+    /// <summary>Sets whether the silos keep the old formats. Takes effect when each silo next starts.</summary>
     public void KeepFormats(bool keeps)
     {
         foreach (string[] environment in _environments) environment[^1] = $"OrleansRaft__KeepFormats={keeps}";
     }
 
-    /// <param name="restart">Ends a silo and starts it again. Only the script waits until it is ready.</param>
+    /// <param name="restart">
+    /// Stops a silo and starts it again. It does not wait until the silo is ready; the script does that.
+    /// </param>
     /// <returns>The script's exit code.</returns>
     public async Task<int> RunScriptAsync(int[] silos, string[] options, Func<int, Task> restart)
     {
