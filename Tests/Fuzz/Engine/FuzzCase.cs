@@ -3,7 +3,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>How an input was made.</summary>
 internal enum InputKind
 {
-    /// <summary>As the grammar made it.</summary>
+    /// <summary>Generated from the grammar and left unchanged.</summary>
     Valid,
 
     /// <summary>A valid input with one bit flipped and its checksums unchanged.</summary>
@@ -18,7 +18,7 @@ internal enum InputKind
     Noise,
 }
 
-/// <summary>One input. It follows from target, seed and number alone.</summary>
+/// <summary>One input. It is fully determined by the target, the seed and its number.</summary>
 /// <param name="Original">For a flipped input, the bytes before the flip.</param>
 internal sealed record FuzzCase(FuzzTarget Target, ulong Seed, long Number, InputKind Kind, byte[] Input,
     byte[]? Original)
@@ -38,8 +38,8 @@ internal sealed record FuzzCase(FuzzTarget Target, ulong Seed, long Number, Inpu
             : new(target, seed, number, InputKind.Repaired, target.Repair(mutated), null);
     }
 
-    /// <summary>Reads the input and checks what comes of it.</summary>
-    /// <returns>Whether it was accepted, and what reading it allocated.</returns>
+    /// <summary>Reads the input and checks the result.</summary>
+    /// <returns>Whether the input was accepted, and how many bytes were allocated while reading it.</returns>
     public (bool IsAccepted, long AllocatedBytes) Run()
     {
         (Reading reading, long allocated) = Measure();

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>The choices of one input; the same seed gives the same input on every machine.</summary>
+/// <summary>The random generator for one input. The same seed gives the same input on every machine.</summary>
 internal sealed class FuzzRandom(ulong seed)
 {
     private static readonly ulong[] s_boundaries =

@@ -74,7 +74,7 @@ internal static class FuzzRun
 /// <summary>Detects, from another thread, an input whose reading never ends.</summary>
 internal sealed class HangWatch : IDisposable
 {
-    /// <summary>Thousands of times what the slowest input takes.</summary>
+    /// <summary>Far longer than the slowest input takes.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);

@@ -8,7 +8,7 @@ internal static class Shrinker
     /// <summary>Removes blocks as long as the same kind of failure remains.</summary>
     public static byte[] Shrink(FuzzCase found, Exception failure)
     {
-        // A flipped input means something only next to its original.
+        // An input with a flipped bit is checked against its original, so it cannot be shortened.
         if (found.Original is not null) return found.Input;
         byte[] best = found.Input;
         int tries = 0;
@@ -39,7 +39,7 @@ internal static class Shrinker
         }
         catch (Exception)
         {
-            return false; // Another failure, which a run of its own would show.
+            return false; // This is a different failure, which a separate run would find.
         }
     }
 }

@@ -19,7 +19,10 @@ internal static class FuzzBatches
         SessionTimeoutMilliseconds = 1000,
     };
 
-    /// <summary>Requires that the reader and the check agree, and that a refusal has a reason.</summary>
+    /// <summary>
+    /// Throws if a batch passed validation but the reader found it malformed, or if validation refused it without a
+    /// reason.
+    /// </summary>
     public static void RequireOneVerdict(bool isSound, bool isMalformed, string? problem)
     {
         if (isSound && isMalformed || !isSound && string.IsNullOrEmpty(problem))
@@ -90,7 +93,7 @@ internal static class FuzzBatches
     /// <summary>A session that <see cref="ApplyTarget"/>'s group opened.</summary>
     public static SessionId SessionOf(int number) => SessionId.Of(ApplyTarget.Descriptor.Group, (uint)number);
 
-    /// <summary>A batch as <see cref="ApplyTarget"/>'s group understands it: it has sessions 1 and 2.</summary>
+    /// <summary>A batch of commands for <see cref="ApplyTarget"/>'s group, which has sessions 1 and 2.</summary>
     public static byte[] Commands(FuzzRandom random)
     {
         var writer = new CommandBatchWriter();

@@ -51,7 +51,7 @@ internal sealed class ClientAnswerTarget : FuzzTarget
         return new Reading(call.IsCompletedSuccessfully);
     }
 
-    // Calls are repeated until their deadline, each time with all of the reply.
+    // A call is retried until its deadline, and every attempt receives the whole reply.
     public override long AllocationBound(int inputLength) => 400_000 + (20_000L * inputLength);
 
     private static async Task CallAsync(KvClient client, byte kind)
@@ -79,8 +79,8 @@ internal sealed class ClientAnswerTarget : FuzzTarget
     }
 
     /// <summary>
-    /// Replies with the input's answers. A request to open a session succeeds instead, unless the input is meant for
-    /// it.
+    /// Replies with the answers in the input. If the input's first byte is below 128, a request to open a session
+    /// succeeds instead.
     /// </summary>
     private sealed class Connection(byte[] input) : IStoreConnection
     {

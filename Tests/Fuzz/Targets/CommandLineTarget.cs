@@ -6,7 +6,7 @@ namespace Orleans.Raft.Fuzz;
 
 /// <summary>
 /// A program's command line, with one argument per input line. A refusal must be one line long. An accepted command
-/// line must mean the same as an independent reading of it.
+/// line must give the same values as this class's own, independent parser.
 /// </summary>
 /// <param name="command">
 /// The program's root command or a subcommand. A subcommand's name is put before the input.
@@ -119,7 +119,7 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
     private static void RequireOneLine(string problem)
     {
         if (problem.Length == 0 || problem.AsSpan().ContainsAny('\r', '\n'))
-            throw new FindingException($"refused with no line or several: {problem}");
+            throw new FindingException($"the refusal is not exactly one line: {problem}");
     }
 
     /// <summary>

@@ -56,7 +56,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
         RequireSame(input, ControlFrame.Encode(address, message));
     }
 
-    // A group of few bytes becomes a report with a descriptor and lists of its own.
+    // A group takes only a few bytes in the input, but becomes a report with its own descriptor and lists.
     public override long AllocationBound(int inputLength) => 8_000 + (80L * inputLength);
 
     private static NodeReport Report(FuzzRandom random)

@@ -6,8 +6,8 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>The files with a header: a data directory's identity, and a snapshot's own.</summary>
-/// <remarks>The first byte of an input says which; the rest is the file.</remarks>
+/// <summary>The files that have a header: the identity file of a data directory, and snapshot files.</summary>
+/// <remarks>The first byte of an input selects the kind of file; the rest is the file.</remarks>
 internal sealed class FileHeaderTarget : FuzzTarget
 {
     private static readonly SnapshotFile s_snapshot =
@@ -135,12 +135,13 @@ internal sealed class LogRecordsTarget : FuzzTarget
             foreach (LogEntry entry in replica.State.Entries.ToArray())
             {
                 if (entry.Index.Value != ++expected)
-                    throw new FindingException($"{entry} of {group.Group} stands where index {expected} should");
+                    throw new FindingException($"{entry} of {group.Group} was found in place of index {expected}");
             }
         }
     }
 
-    // An entry of 13 bytes becomes records in several lists; the disk and its segment take some copies of the file.
+    // An entry of 13 bytes becomes records in several lists. The disk and the segment also hold several copies of the
+    // file.
     public override long AllocationBound(int inputLength) => 100_000 + (200L * inputLength);
 
     private static byte[] Records(FuzzRandom random)

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Plans, records and limits, as several targets need them.</summary>
+/// <summary>Plans, records and limits that several targets share.</summary>
 internal static class FuzzFormation
 {
     public static readonly NodeName[] Nodes = [new("node-1"), new("node-2"), new("node-3")];
@@ -76,7 +76,7 @@ internal static class FuzzFormation
         return message.Encode();
     }
 
-    /// <summary>Recomputes the checksum of the formation frame that begins there.</summary>
+    /// <summary>Recomputes the checksum of the formation frame that begins at the given offset.</summary>
     public static byte[] Repair(byte[] input, int at)
     {
         byte[] repaired = [.. input];
@@ -201,7 +201,7 @@ internal sealed class DescriptorTarget : FuzzTarget
         if (reading.IsAccepted) RequireSame(input, ((GroupDescriptor)reading.Content!).Encode());
     }
 
-    // A replica of two bytes becomes a record of sixteen with a name.
+    // A replica of two bytes takes sixteen bytes and a name in memory.
     public override long AllocationBound(int inputLength) => 3_000 + (40L * inputLength);
 }
 

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Frames of messages between replicas: <see cref="FrameReader"/> and all that is behind it.</summary>
+/// <summary>Frames of messages between replicas: <see cref="FrameReader"/> and all the parsers that it calls.</summary>
 internal sealed class FrameTarget : FuzzTarget
 {
     private readonly FrameWriter _writer = new();
@@ -40,7 +40,7 @@ internal sealed class FrameTarget : FuzzTarget
         {
             int most = rest.Length - FrameFormat.MessageHeaderBytes;
             uint length = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-            // A far too large length is kept and gets a valid checksum, so that the reader has to detect it.
+            // A length that is far too large is kept with a valid checksum, so the reader itself must detect it.
             if (length > most && length < 1 << 20) BinaryPrimitives.WriteUInt32LittleEndian(rest, length = (uint)most);
             BinaryPrimitives.WriteUInt16LittleEndian(rest[4..], FrameFormat.LengthCheck(rest[..4]));
             if (length > most) break;
@@ -73,13 +73,13 @@ internal sealed class FrameTarget : FuzzTarget
         byte[] written = Write(header, messages);
         if (reading.IsAccepted) RequireSame(input, written, oneForm: false);
         Reading again = Read(written);
-        if (!again.IsAccepted) throw new FindingException("what was read cannot be read again once written");
+        if (!again.IsAccepted) throw new FindingException("the parsed content is unreadable after re-encoding");
         (_, List<(MessageAddress, RaftMessage)> twice) =
             ((FrameHeader, List<(MessageAddress, RaftMessage)>))again.Content!;
         RequireSame(written, Write(header, twice));
     }
 
-    /// <summary>Damage may take messages away, but neither change nor add one.</summary>
+    /// <summary>Damage may cause messages to be dropped, but must never change or add a message.</summary>
     public override void CheckDamaged(byte[] original, byte[] damaged, Reading reading)
     {
         if (reading.IsAccepted) throw new FindingException("a flipped bit was not noticed");
@@ -93,7 +93,7 @@ internal sealed class FrameTarget : FuzzTarget
         }
     }
 
-    // An entry of three bytes becomes a record of forty and an array of its own.
+    // An entry of three bytes takes a record of forty bytes and its own array in memory.
     public override long AllocationBound(int inputLength) => 2_000 + (40L * inputLength);
 
     private IEnumerable<string> Bodies(Reading reading)

@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Notes, and the writes of a restore.</summary>
+/// <summary>Generates maintenance operations: replica notes, and the writes of a restore.</summary>
 internal static class FuzzMaintenance
 {
     private const int Floor = 50;

@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Transactions, and the steps of those over several groups.</summary>
+/// <summary>Generates transactions, and the steps of transactions that span several groups.</summary>
 internal static class FuzzSteps
 {
     /// <summary>Ids and epochs are few, so that steps often refer to the same transaction.</summary>

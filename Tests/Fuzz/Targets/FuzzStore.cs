@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>A store that answers everything at once; every key is its own value.</summary>
+/// <summary>A store that answers everything at once; the value of each key is the key itself.</summary>
 internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFaultControl, INodeControl
 {
     private static readonly ClusterStatus s_status = new(

@@ -119,7 +119,10 @@ internal sealed class FormationIntakeTarget : FuzzTarget
         return new Reading(!log.Refused, formation);
     }
 
-    /// <summary>A formed node stays formed. Any other node forms only by a record that names its own disk.</summary>
+    /// <summary>
+    /// A node that already belongs to a cluster must stay in it. Any other node may accept a formation record only if
+    /// the record names that node's own disk.
+    /// </summary>
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.Content is not ClusterFormation formation || !formation.Formed.IsCompleted) return;
@@ -132,7 +135,7 @@ internal sealed class FormationIntakeTarget : FuzzTarget
         }
         NodeName self = FuzzFormation.Nodes[input[0] % 3];
         if (formation.Formed.Result.StoreOf(self) != FuzzFormation.StoreOf(self))
-            throw new FindingException("a record of another disk was taken");
+            throw new FindingException("a record for another disk was accepted");
     }
 
     // Plans, records and frames are written several times for the answers.

@@ -42,7 +42,7 @@ internal static class FuzzArguments
     }
 }
 
-/// <summary>The command line of the measuring program.</summary>
+/// <summary>The command line of the benchmark program.</summary>
 internal sealed class BenchOptionsTarget : FuzzTarget
 {
     private static readonly string[] s_commands =

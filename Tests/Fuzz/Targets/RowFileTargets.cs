@@ -5,7 +5,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>A whole file to import whose rows are not lines.</summary>
+/// <summary>A whole import file, in a format in which a row need not be one line.</summary>
 internal abstract class RowFileTarget : FuzzTarget
 {
     public override bool GeneratesValid => false; // Some rows are not well formed.
@@ -36,7 +36,7 @@ internal abstract class RowFileTarget : FuzzTarget
         }
     }
 
-    // The buffers of the readers, and a text for each column and message.
+    // Allows for the readers' buffers, and a string for each column and message.
     public override long AllocationBound(int inputLength) => 600_000 + (400L * inputLength);
 
     protected abstract IRowReader Open(Stream text);
@@ -54,7 +54,7 @@ internal abstract class RowFileTarget : FuzzTarget
     }
 }
 
-/// <summary>Files of spreadsheets.</summary>
+/// <summary>CSV files, as spreadsheets write them.</summary>
 internal sealed class CsvFileTarget : RowFileTarget
 {
     public override string Name => "import-csv";

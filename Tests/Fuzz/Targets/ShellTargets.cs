@@ -137,7 +137,7 @@ internal sealed class ShellWordsTarget : FuzzTarget
     }
 }
 
-/// <summary>Whole sessions, line by line: every command answers with OK, rows or an error that was foreseen.</summary>
+/// <summary>Whole sessions, line by line: every command answers with OK, rows or an expected kind of error.</summary>
 internal sealed class ShellLinesTarget : FuzzTarget
 {
     public override string Name => "shell-lines";
@@ -167,7 +167,7 @@ internal sealed class ShellLinesTarget : FuzzTarget
             new ShellOptions { Log = log, LineMaxBytes = 1024 });
         int code = session.RunAsync(new MemoryStream(harmless), output).GetAwaiter().GetResult();
         string unforeseen = log.ToString();
-        if (unforeseen.Length > 0) throw new FindingException($"an error that nobody foresaw: {unforeseen}");
+        if (unforeseen.Length > 0) throw new FindingException($"an unexpected error: {unforeseen}");
         return new Reading(code == 0, output.ToArray());
     }
 
@@ -177,7 +177,7 @@ internal sealed class ShellLinesTarget : FuzzTarget
         if (!reading.IsAccepted && !failed) throw new FindingException("the exit code is 1, but no error was printed");
     }
 
-    // A session has buffers of 64 KiB; status and help print some KiB a line.
+    // A session has buffers of 64 KiB; status and help print a few KiB per input line.
     public override long AllocationBound(int inputLength) => 300_000 + (4_000L * inputLength);
 
     private static byte[] Harmless(byte[] input)
@@ -253,7 +253,7 @@ internal sealed class LineReaderTarget : FuzzTarget
         }
     }
 
-    // Every piece that the stream gives is a task of its own.
+    // Every read from the stream allocates a task.
     public override long AllocationBound(int inputLength) => 8_000 + (600L * inputLength);
 
     private static List<byte[]?> Expected(byte[] input)

@@ -41,12 +41,12 @@ internal sealed class ApplyTarget : FuzzTarget
         RequireSame(content, Encode(decoder.Complete()));
     }
 
-    // A state and its writers take some KiB of their own; answers carry values again and again.
+    // A state and its writers take a few KiB, and many answers may each contain a copy of the same value.
     public override long AllocationBound(int inputLength) => 64_000 + (400L * inputLength);
 
     /// <summary>
-    /// Half of the inputs go to a group that counts versions. Malformed ones do not: they are never proposed, and would
-    /// stop such a group.
+    /// Half of the inputs go to a group that tracks row versions. Malformed inputs never go there: they would stop such
+    /// a group, and a leader never proposes them.
     /// </summary>
     private static GroupState StateFor(byte[] input)
     {
@@ -86,8 +86,9 @@ internal sealed class ApplyTarget : FuzzTarget
     }
 }
 
-/// <summary>The content of a snapshot, from disk or from a leader, in pieces: rows, sessions and their kept
-/// answers.</summary>
+/// <summary>
+/// The content of a snapshot, from disk or from a leader, in pieces: rows, sessions and their cached answers.
+/// </summary>
 internal sealed class SnapshotContentTarget : FuzzTarget
 {
     public override string Name => "snapshot-content";

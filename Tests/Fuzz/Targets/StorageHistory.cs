@@ -6,12 +6,13 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>A batch of the log and where it stands.</summary>
+/// <summary>A batch of the log and its position.</summary>
 internal readonly record struct StoredBatch(
     string Path, int Start, int End, ulong Sequence, ulong FirstSegment, ulong Segment);
 
-/// <summary>The life of a small store: what was durable after each of its batches, and earlier images of its
-/// files.</summary>
+/// <summary>
+/// The history of a small store: what was durable after each of its batches, and earlier images of its files.
+/// </summary>
 internal sealed class StorageHistory
 {
     public const int SegmentBytes = 4096;
@@ -77,8 +78,10 @@ internal sealed class StorageHistory
         return history;
     }
 
-    /// <summary>All that a storage holds, in one line that is equal only for equal content.</summary>
-    /// <exception cref="CorruptionException">It is damaged.</exception>
+    /// <summary>
+    /// Describes the whole content of a storage in one line. Two lines are equal only if the contents are equal.
+    /// </summary>
+    /// <exception cref="CorruptionException">The storage is damaged.</exception>
     public static string Read(SimulatedDisk disk)
     {
         var scheduler = new DeterministicScheduler();

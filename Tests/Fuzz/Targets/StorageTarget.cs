@@ -97,7 +97,7 @@ internal sealed class StorageTarget : FuzzTarget
         int later = history.Batches.FindIndex(torn, batch => IsWhole(history, image, batch));
         if (later >= 0)
             throw new FindingException($"batch {history.Batches[torn].Sequence} is damaged, "
-                + $"{history.Batches[later].Sequence} behind it is whole, and the storage opened all the same");
+                + $"{history.Batches[later].Sequence} after it is intact, but the storage still opened");
         string expected = torn == 0 ? "nothing" : history.ContentAfter(history.Batches[torn - 1].Sequence);
         if (content != expected) throw new FindingException($"opened with\n{content}\ninstead of\n{expected}");
     }
@@ -109,7 +109,8 @@ internal sealed class StorageTarget : FuzzTarget
     {
     }
 
-    // Files of a few segments, each held several times over by the disk and by recovery, and the text that is compared.
+    // Allows for a few segment files, of which the disk and recovery each hold several copies, and for the text that is
+    // compared.
     public override long AllocationBound(int inputLength) => 2_000_000 + (100L * inputLength);
 
     private StorageHistory History(int number) => _histories[number] ??= StorageHistory.Make((byte)number);
@@ -166,7 +167,9 @@ internal sealed class StorageTarget : FuzzTarget
             image.Files[path] = content;
     }
 
-    /// <summary>Recomputes the checksum of every batch, as far as lengths lead from one to the next.</summary>
+    /// <summary>
+    /// Recomputes the checksum of each batch. Stops at the first batch with an invalid magic number or length.
+    /// </summary>
     private static void RepairBatches(byte[] segment, StoreId store)
     {
         int offset = LogFormat.SegmentHeaderBytes;
