@@ -7,9 +7,11 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>A silo on each of several hosts, and a client of theirs on another one.</summary>
-/// <remarks>Hosts are numbered from 1: the silos' come first, then the one of the client of all silos, then that of the
-/// client that knows only the minority, then that of the database, if there is one.</remarks>
+/// <summary>Runs one silo on each of several hosts, and their client on a separate host.</summary>
+/// <remarks>
+/// Hosts are numbered from 1 in this order: the silos, the client that knows all silos, the client that knows only the
+/// minority, and the database, if there is one.
+/// </remarks>
 internal sealed class HostsChaosHost : IChaosHost
 {
     private const string Table = "cuts";
@@ -41,7 +43,7 @@ internal sealed class HostsChaosHost : IChaosHost
     private int _trials;
 
     /// <param name="clients">The number of clients for the load. The probes get additional ones.</param>
-    /// <exception cref="NetworkException">This machine does not permit it; the message says why.</exception>
+    /// <exception cref="NetworkException">This machine cannot simulate hosts; the message says why.</exception>
     public HostsChaosHost(string directory, int clients, HostsOptions options, Action<string> say)
     {
         _directory = directory;

@@ -3,7 +3,7 @@ using Orleans.Raft.Chaos;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>One run, as the command line and the tests start it.</summary>
+/// <summary>A run on several hosts. Used by the command line and by tests.</summary>
 /// <param name="Cuts">The kinds of network faults; null for all.</param>
 /// <param name="Data">An empty directory; null for a new one, removed if all is well.</param>
 internal sealed record HostsCommand(HostsOptions Options, TimeSpan Duration, int Seed, int Clients, double Rate,

@@ -2,13 +2,13 @@ namespace Orleans.Raft.Hosts;
 
 /// <summary>A kind of network partition. All kinds drop packets silently.</summary>
 /// <param name="Name">Its name in <c>--cuts</c>.</param>
-/// <param name="Hears">The minority hears the majority.</param>
-/// <param name="IsHeard">The majority hears the minority.</param>
+/// <param name="Hears">Whether packets from the majority reach the minority.</param>
+/// <param name="IsHeard">Whether packets from the minority reach the majority.</param>
 /// <param name="ClientsReachIt">Clients that know all silos can still reach the minority.</param>
 internal sealed record CutKind(string Name, bool Hears = false, bool IsHeard = false, bool ClientsReachIt = false,
     bool IsSplit = false)
 {
-    /// <summary>How many hosts there must be for the minority to be two.</summary>
+    /// <summary>The number of hosts needed for a minority of two.</summary>
     private const int HostsToSplit = 5;
 
     private static readonly CutKind[] s_all =

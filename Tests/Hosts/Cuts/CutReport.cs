@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// How long a cut interrupted the majority, in the slowest group. Each time runs from the cut to the first answer to a
-/// call that began after the cut.
+/// How long a cut interrupted the majority, in the slowest group. Each duration is measured from the cut to the first
+/// answer to a call that began after the cut.
 /// </summary>
 internal sealed record CutReport(string Kind, string Silos, TimeSpan FirstWrite, TimeSpan FirstRead)
 {

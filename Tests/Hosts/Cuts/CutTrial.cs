@@ -13,9 +13,9 @@ namespace Orleans.Raft.Hosts;
 /// that knows only the minority. All answers together must be linearizable.
 /// </summary>
 /// <param name="number">The trial's number, which gives it new keys.</param>
-/// <param name="writer">A client of all silos.</param>
-/// <param name="reader">Another one.</param>
-/// <param name="inside">A client of the minority alone.</param>
+/// <param name="writer">A client that knows all silos.</param>
+/// <param name="reader">A second client that knows all silos.</param>
+/// <param name="inside">A client that knows only the silos of the minority.</param>
 internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore reader, IKeyValueStore inside)
 {
     /// <summary>The first character of a key in each of the groups that <see cref="SplitAt"/> creates.</summary>
@@ -32,8 +32,10 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
     /// <summary>Cuts the network, waits for all observations, and heals it.</summary>
     /// <param name="duration">How long the cut lasts at least.</param>
     /// <param name="moves">Follows the minority's slots; null if silos keep replicas on their own disks.</param>
-    /// <returns>When the majority went on: the slowest group's first write, and first read.</returns>
-    /// <exception cref="ChaosException">Something is wrong.</exception>
+    /// <returns>
+    /// The time from the cut until the majority answered the first write and the first read, in the slowest group.
+    /// </returns>
+    /// <exception cref="ChaosException">A check failed.</exception>
     public async Task<(TimeSpan Write, TimeSpan Read)> RunAsync(Action cut, Action heal, TimeSpan duration,
         Action<string> say, CancellationToken cancellation, SlotMoves? moves = null)
     {
@@ -75,8 +77,8 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
         }
     }
 
-    /// <summary>Checks all that clients were told.</summary>
-    /// <exception cref="ChaosException">It is not linearizable.</exception>
+    /// <summary>Checks all answers that the clients received.</summary>
+    /// <exception cref="ChaosException">The history is not linearizable.</exception>
     public string Judge(string directory)
     {
         IReadOnlyList<HistoryEntry> entries = _history.Entries();
@@ -115,7 +117,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
         int answered = reasons.Count(reason => reason is null);
         if (answered > 0)
             throw new ChaosException($"the minority answered {answered} of {reasons.Length} writes and linearizable "
-                + "reads that were asked of it after the cut");
+                + "reads that it received after the cut");
     }
 
     /// <summary>Checks by stale reads that the minority can be reached. Otherwise its refusals prove nothing.</summary>

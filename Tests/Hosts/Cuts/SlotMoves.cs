@@ -23,10 +23,12 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
         "not every silo has a slot",
         async () => (await layout.HoldersAsync()).Values.Distinct().Count() == count ? null : "", cancellation);
 
-    /// <summary>Waits until the others have the slots, and all replicas of all groups work there.</summary>
+    /// <summary>
+    /// Waits until the majority's silos have taken over the slots, and all replicas of all groups work on those silos.
+    /// </summary>
     public async Task AwayAsync(long cutAt)
     {
-        await UntilAsync("the slots of the silos cut off are not all on others and well", async () =>
+        await UntilAsync("not all slots of the cut-off silos are working on other silos", async () =>
         {
             IReadOnlyDictionary<string, string> holders = await layout.HoldersAsync();
             string[] left = [.. minority.Select(SiloCluster.NameOf).Intersect(holders.Values)];
@@ -52,7 +54,7 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
     /// </summary>
     public async Task BackAsync()
     {
-        await UntilAsync("a silo that the others took for dead goes on",
+        await UntilAsync("a silo that was declared dead is still running",
             () => Task.FromResult(Array.Exists(minority, silos.IsRunning) ? "" : null), cancellation);
         silos.StartMissing();
         await silos.ReadyAsync(cancellation);

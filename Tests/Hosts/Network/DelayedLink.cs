@@ -12,7 +12,9 @@ internal sealed class DelayedLink : IDisposable
 {
     private const int MaxFrameBytes = 65_536 + 64;
 
-    /// <summary>Frames on their way; more are lost, as on a link whose buffer is full.</summary>
+    /// <summary>
+    /// The maximum number of frames in transit. Further frames are dropped, as on a link with a full buffer.
+    /// </summary>
     private const int MaxFrames = 10_000;
 
     private readonly SafeFileHandle _slow;
@@ -27,7 +29,7 @@ internal sealed class DelayedLink : IDisposable
         _delay = delay;
     }
 
-    /// <param name="from">The namespace whose frames come late.</param>
+    /// <param name="from">The namespace whose frames are delayed.</param>
     /// <exception cref="NetworkException">A device cannot be made.</exception>
     public static DelayedLink Open(string from, string fromDevice, string to, string toDevice, TimeSpan delay)
     {

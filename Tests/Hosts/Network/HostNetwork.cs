@@ -6,8 +6,9 @@ namespace Orleans.Raft.Hosts;
 
 /// <summary>
 /// Simulates hosts as network namespaces, each with an IPv4 address, an IPv6 address and one link to a bridge. The
-/// bridge has its own namespace, so the machine's network is not involved. The names contain this process's id. However
-/// this process ends, a shell that watches a pipe from it removes the namespaces and the processes in them.
+/// bridge has its own namespace, so the machine's network is not involved. The names contain this process's id. A
+/// cleanup shell watches a pipe from this process. When this process ends for any reason, the shell removes the
+/// namespaces and the processes in them.
 /// </summary>
 internal sealed class HostNetwork : IDisposable
 {
@@ -42,7 +43,7 @@ internal sealed class HostNetwork : IDisposable
         _relays = relays;
     }
 
-    /// <summary>Why hosts cannot be laid out on this machine; null if they can.</summary>
+    /// <summary>Why hosts cannot be simulated on this machine; null if they can.</summary>
     public static string? FindObstacle()
     {
         if (!OperatingSystem.IsLinux()) return "only Linux has network namespaces";
@@ -62,7 +63,7 @@ internal sealed class HostNetwork : IDisposable
     /// <param name="hosts">How many, numbered from 1.</param>
     /// <param name="delay">The delay of each packet that a host sends; zero for none.</param>
     /// <param name="say">Receives a line that says how the delay is implemented.</param>
-    /// <exception cref="NetworkException">It is not possible here; the message says why.</exception>
+    /// <exception cref="NetworkException">This machine cannot simulate hosts; the message says why.</exception>
     public static HostNetwork Create(int hosts, TimeSpan delay, Action<string> say)
     {
         RemoveLeftovers();
@@ -93,7 +94,7 @@ internal sealed class HostNetwork : IDisposable
     /// <summary>A command prefix that runs a program on a host.</summary>
     public IReadOnlyList<string> Entrance(int host) => ["ip", "netns", "exec", NameOf(host)];
 
-    /// <summary>Runs work on a host: sockets that it opens are the host's.</summary>
+    /// <summary>Runs work on a host. Sockets that the work opens belong to that host.</summary>
     public T RunOn<T>(int host, Func<T> work) => NetworkSpace.Run(NameOf(host), work);
 
     /// <summary>A host's port at the bridge, for <see cref="CutRules"/>.</summary>
@@ -160,8 +161,8 @@ internal sealed class HostNetwork : IDisposable
         ?? throw new NetworkException("sh cannot be started");
 
     /// <summary>
-    /// Removes namespaces that were left behind by a killed keeper or a machine crash. Their names show which process
-    /// owned them.
+    /// Removes namespaces that were left behind because the cleanup shell was killed or the machine crashed. Their
+    /// names show which process owned them.
     /// </summary>
     private static void RemoveLeftovers()
     {

@@ -16,7 +16,7 @@ internal static partial class TapDevice
     private const int RequestBytes = 40;            // struct ifreq
     private const int NameBytes = 16;
 
-    /// <summary>Makes a device in a namespace; it goes when it is closed.</summary>
+    /// <summary>Creates a device in a namespace. The device is removed when its handle is closed.</summary>
     /// <exception cref="NetworkException">It cannot be made.</exception>
     public static SafeFileHandle Open(string space, string name) => NetworkSpace.Run(space, () =>
     {

@@ -49,5 +49,5 @@ internal static class Tool
     }
 }
 
-/// <summary>The network of hosts cannot be made, or not changed.</summary>
+/// <summary>Thrown when the simulated network cannot be created or changed.</summary>
 public sealed class NetworkException(string message, Exception? inner = null) : Exception(message, inner);
