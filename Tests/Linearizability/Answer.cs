@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>What a client was told.</summary>
+/// <summary>The answer that a client received.</summary>
 public sealed class Answer
 {
     private Answer(bool succeeded, string? value, IReadOnlyList<KeyValuePair<string, string>>? rows)

@@ -12,8 +12,9 @@ internal sealed class Configurations(List<UnknownClass> classes)
     public int Count { get; private set; }
 
     /// <summary>
-    /// Adds a configuration unless it is redundant. It is redundant if another has taken the same operations, has the
-    /// same state, and has enough operations of unknown outcome left to continue in every way that the new one can.
+    /// Adds a configuration unless it is redundant. It is redundant if an existing configuration has applied the same
+    /// operations, has the same state, and has enough unused operations of unknown outcome to continue in every way
+    /// that the new configuration can.
     /// </summary>
     public bool Add(Configuration added)
     {

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>What is known of an operation's end.</summary>
+/// <summary>The outcome of an operation, as far as the client knows.</summary>
 public enum OperationOutcome
 {
     /// <summary>May have taken effect, may do so at any later time, or never.</summary>
@@ -89,7 +89,7 @@ public sealed class History
         lock (_lock) _entries[id] = Open(id) with { Outcome = OperationOutcome.Refused };
     }
 
-    /// <summary>All operations so far, in order of invocation; those still open count as of unknown outcome.</summary>
+    /// <summary>All operations so far, in order of invocation; pending operations have an unknown outcome.</summary>
     public IReadOnlyList<HistoryEntry> Entries()
     {
         lock (_lock) return [.. _entries];

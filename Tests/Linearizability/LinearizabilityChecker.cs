@@ -8,7 +8,7 @@ namespace Orleans.Raft.Linearizability;
 /// <remarks>
 /// Wing and Gong, "Testing and verifying concurrent objects" (1993); Lowe, "Testing for linearizability" (2016): the
 /// configurations reached are remembered, and operations take effect just before some return needs them. Keys are
-/// checked apart (Herlihy and Wing: linearizability is local) unless a scan covers several.
+/// checked separately (Herlihy and Wing: linearizability is local) unless a scan covers several.
 /// </remarks>
 public static class LinearizabilityChecker
 {
@@ -24,7 +24,7 @@ public static class LinearizabilityChecker
         return new LinearizabilityResult(verdicts);
     }
 
-    /// <summary>Refused operations never happened; reads of unknown answer tell nothing.</summary>
+    /// <summary>Refused operations never happened, and unanswered reads reveal nothing.</summary>
     private static bool Counts(HistoryEntry entry) => entry.Outcome switch
     {
         OperationOutcome.Answered => true,

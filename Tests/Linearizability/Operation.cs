@@ -59,12 +59,14 @@ public sealed record Operation
     public static Operation CompareAndSet(string partition, string key, string? expected, string? replacement) =>
         new(partition, OperationKind.CompareAndSet, key) { Expected = expected, Value = replacement };
 
-    /// <summary>The keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive); empty bounds
-    /// are open. The whole of it must be read at one moment: one group, one page.</summary>
+    /// <summary>
+    /// The keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive); empty bounds are open.
+    /// The whole range must be read atomically, so it must lie in one group and fit in one page.
+    /// </summary>
     public static Operation Scan(string partition, string start, string end, int limit = 0, bool reverse = false) =>
         new(partition, OperationKind.Scan, start) { End = end, Limit = limit, Reverse = reverse };
 
-    /// <summary>One character a byte, so that texts order and compare as the bytes do.</summary>
+    /// <summary>Converts each byte to one character, so that the strings sort and compare as the bytes do.</summary>
     public static string Text(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
 
     /// <summary>The inverse of <see cref="Text(ReadOnlySpan{byte})"/>.</summary>

@@ -3,7 +3,7 @@ namespace Orleans.Raft.Linearizability;
 /// <summary>Keys that must be checked together, and their operations in order of invocation.</summary>
 internal sealed record Part(string Partition, IReadOnlyList<string> Keys, IReadOnlyList<HistoryEntry> Entries)
 {
-    /// <summary>Ties keys together that some scan covers; every other key is a part of its own.</summary>
+    /// <summary>Puts keys that the same scan covers into one part. Every other key forms its own part.</summary>
     public static IEnumerable<Part> Split(string partition, IReadOnlyList<HistoryEntry> entries)
     {
         var parents = new SortedDictionary<string, string>(StringComparer.Ordinal);

@@ -37,7 +37,9 @@ internal sealed class Preparation
     /// <summary>The answered operations, by entry; null for those of unknown outcome.</summary>
     public Step?[] Steps { get; }
 
-    /// <summary>The class of each operation of unknown outcome; null if it is answered, or can be of no use.</summary>
+    /// <summary>
+    /// The class of each operation of unknown outcome; null if it is answered, or cannot help to explain any answer.
+    /// </summary>
     public UnknownClass?[] ClassOf { get; }
 
     public List<UnknownClass> Classes { get; } = [];

@@ -1,38 +1,42 @@
 namespace Orleans.Raft.Linearizability;
 
 /// <summary>
-/// The search for an order of one part's operations. It goes through the returns in order and keeps all configurations
-/// that explain everything returned so far; a return leaves those in which the operation has taken effect. So time and
-/// memory depend on how many configurations there are at one moment, not on the length of the history.
+/// Searches for a valid order of one part's operations. A configuration is the result of applying ("taking") operations
+/// in some order. The search visits the operations' returns in sequence, and keeps every configuration that explains
+/// all answers so far. The operation whose return is being visited is "due": only configurations in which it has taken
+/// effect are kept. Time and memory therefore depend on the number of configurations at one moment, not on the length
+/// of the history.
 /// </summary>
 /// <remarks>
-/// Without reductions there would be far too many. These reductions keep them few; each takes any order that explains the
-/// history and turns it into one that the search finds.
+/// The following reductions keep the number of configurations small. Each is safe because it turns any order that
+/// explains the history into an order that the search finds.
 /// <list type="number">
-/// <item><b>Late.</b> An operation takes effect only in a sequence that ends with the one whose return is due: what
-/// comes after that one can as well wait for the next return (Lowe's just-in-time linearization).</item>
+/// <item><b>As late as possible.</b> An operation takes effect only in a sequence that ends with the due operation. Any
+/// operation ordered after the due one can wait for the next return (Lowe's just-in-time linearization).</item>
 /// <item><b>Dead values.</b> A value is <see cref="ValueGraph.Dead"/> if no later answer shows it or a value that can
 /// grow from it. All dead values count as one, because none of them explains any answer.</item>
 /// <item><b>Unknown writes come just before an operation that needs them.</b> A write of unknown outcome has no return,
-/// so it may move later, past all operations that do not touch its key, and may be left out. Followed by a write that
-/// overwrites it, it is left out: nobody saw it. Followed by a read, an applied compare-and-set or an append, it stays
-/// where it is, so unknown writes form blocks before such operations. Before a read or a compare-and-set the block must
-/// end in the value needed, before an append in one from which the append leads to a value that is not dead: otherwise
-/// the block is left out, since a dead value allows nothing that another does not allow. A block never passes one value
-/// twice: what lies between is left out. A put or delete begins its block.</item>
+/// so it may move later, past all operations that do not touch its key, or be left out. If the next operation
+/// overwrites it, it is left out, because nobody saw it. If the next operation is a read, an applied compare-and-set or
+/// an append, the write stays in place. Unknown writes therefore form blocks before such operations. A block before a
+/// read or a compare-and-set must produce the required value. A block before an append must produce a value that is not
+/// dead after the append. Any other block is left out, since every value allows at least what a dead value allows. If a
+/// block produces the same value twice, the writes in between are left out. A put or delete can only be the first write
+/// of a block.</item>
 /// <item><b>Unknown writes with the same effect are interchangeable.</b> Each may be used at any time after its
 /// invocation, so it is enough to count them; the oldest goes first. An unspent write need not be used. So if two
 /// configurations differ only in the writes that they spent, and one spent no more of any class, the other is dropped.
 /// A configuration is also dropped if it spent a put or delete where another spent a compare-and-set with the same
 /// result: the put or delete that is left can do all that the compare-and-set could.</item>
-/// <item><b>Reads at once.</b> A read in flight whose answer fits the present state is taken at once: an order in which
-/// it comes later stays right with the read moved here, as it changes nothing.</item>
-/// <item><b>Dead writes.</b> A write in flight that can only leave a dead value is taken just before a write that
-/// overwrites it (one of unknown outcome too), or when its key is dead anyway, or at its return: between it and the
-/// next overwriting write no answer depends on the key, so it can move there, or up to its return if that comes
-/// first.</item>
-/// <item><b>Unrelated operations wait.</b> An operation that shares no key with the one that is due, directly or through others in
-/// flight, commutes with all that matter to it and can come after it.</item>
+/// <item><b>Reads at once.</b> A read in flight whose answer fits the current state is taken at once. A read changes
+/// nothing, so a valid order that has the read later stays valid if the read is moved here.</item>
+/// <item><b>Dead writes.</b> A write in flight that can only leave a dead value is taken at one of three points: just
+/// before another write overwrites it (even a write of unknown outcome), when the key's value is already dead, or at
+/// its own return. No answer depends on the key between the dead write and the next overwrite. So the dead write can be
+/// delayed until that overwrite or its own return, whichever comes first.</item>
+/// <item><b>Unrelated operations wait.</b> An operation is unrelated if it shares no key with the due operation, either
+/// directly or through other operations in flight. It commutes with all related operations, so it can be ordered after
+/// the due operation.</item>
 /// </list>
 /// </remarks>
 internal sealed class Search
@@ -196,7 +200,9 @@ internal sealed class Search
         }
     }
 
-    /// <summary>Meets the needs of an operation one by one, with unknown writes where they are not met, and takes it.
+    /// <summary>
+    /// Gives each key the value that an operation requires, by inserting writes of unknown outcome where necessary.
+    /// Then takes the operation.
     /// </summary>
     private void Satisfy(Configuration origin, int slot, Step step, int need)
     {
@@ -248,7 +254,7 @@ internal sealed class Search
         return taken == origin.Taken ? origin : origin with { Taken = taken, Trail = trail };
     }
 
-    /// <summary>Whether a write leaves a dead value, whatever it finds.</summary>
+    /// <summary>Whether a write leaves a dead value, regardless of the key's previous value.</summary>
     private bool IsDead(Step step)
     {
         if (step.Kind == StepKind.Overwrite)

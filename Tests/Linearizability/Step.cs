@@ -2,7 +2,9 @@ namespace Orleans.Raft.Linearizability;
 
 internal enum StepKind
 {
-    /// <summary>Needs values and changes none: a get, a scan, a compare-and-set that was not applied.</summary>
+    /// <summary>
+    /// Requires certain values and changes nothing: a get, a scan, a compare-and-set that was not applied.
+    /// </summary>
     Observe,
 
     /// <summary>Sets a value, whatever was there: a put, a delete.</summary>
@@ -29,8 +31,10 @@ internal sealed record Step(int Entry, StepKind Kind, int[] Keys, (int Key, int 
     public int Key => Keys[0];
 }
 
-/// <summary>Operations of unknown outcome that would do the same to the same key, in order of invocation. They are
-/// interchangeable: only how many are spent matters.</summary>
+/// <summary>
+/// Operations of unknown outcome that would do the same to the same key, in order of invocation. They are
+/// interchangeable: only how many are spent (already placed in the order) matters.
+/// </summary>
 internal sealed record UnknownClass(int Number, StepKind Kind, int Key, int From, int Target)
 {
     public List<int> Entries { get; } = [];
@@ -38,11 +42,11 @@ internal sealed record UnknownClass(int Number, StepKind Kind, int Key, int From
     /// <summary>How many have been invoked so far.</summary>
     public int Available { get; set; }
 
-    /// <summary>After this position none of them can be of use.</summary>
+    /// <summary>After this event position, none of these operations can help to explain an answer.</summary>
     public int UsefulUntil { get; set; }
 }
 
-/// <summary>How many operations of which unknown classes are spent; immutable.</summary>
+/// <summary>How many operations of each unknown class have already been placed in the order. Immutable.</summary>
 internal sealed class Spent
 {
     public static readonly Spent Nothing = new([]);
@@ -71,7 +75,7 @@ internal sealed class Spent
         return new Spent([.. _counts.AsSpan(0, place), (number, 1), .. _counts.AsSpan(place)]);
     }
 
-    /// <summary>Forgets classes that can be of no use any more.</summary>
+    /// <summary>Drops the classes that can no longer help to explain an answer.</summary>
     public Spent Without(List<UnknownClass> classes, int now)
     {
         foreach (var (number, _) in _counts)
@@ -83,8 +87,11 @@ internal sealed class Spent
         return this;
     }
 
-    /// <summary>Whether the operations left here can replace all that the other has left. No class may be spent more
-    /// here, except compare-and-sets for which the other spent a put or delete with the same result.</summary>
+    /// <summary>
+    /// Whether this instance's unspent operations can do everything that the other instance's unspent operations can.
+    /// This instance must not have spent more of any class. The exception is a compare-and-set, if the other instance
+    /// spent a put or delete with the same result instead.
+    /// </summary>
     public bool IsWithin(Spent other, List<UnknownClass> classes)
     {
         foreach (var (number, count) in _counts)
@@ -129,5 +136,5 @@ internal sealed class Trail(int entry, Trail? previous)
 
 /// <summary>The result of applying operations in some order.</summary>
 /// <param name="Taken">Which of the operations in flight have taken effect, by slot.</param>
-/// <param name="State">The value of each key, as a number of the table of states.</param>
+/// <param name="State">The value of each key, as an index into the table of states.</param>
 internal sealed record Configuration(UInt128 Taken, int State, Spent Spent, Trail? Trail);

@@ -9,7 +9,7 @@ internal sealed class UnknownBlocks(Preparation plan)
 
     /// <summary>The configurations after each block that leads from one value to another, with their state unchanged. A
     /// configuration is left out if another spends only a subset of its writes.</summary>
-    /// <param name="overwriting">Also blocks that begin with a put or delete.</param>
+    /// <param name="overwriting">Whether to include blocks that begin with a put or delete.</param>
     public List<Configuration> Lead(Configuration origin, int key, int present, int needed, bool overwriting)
     {
         var found = new List<Configuration>();

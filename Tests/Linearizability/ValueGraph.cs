@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.Linearizability;
 
 /// <summary>
-/// The values of one key that matter, as small numbers. A value matters only if it is a prefix of some value that an
-/// answer shows or a compare-and-set expects: writes replace a value or extend it, so from any other value no
-/// answer can be explained before the next put or delete. All those others are one: <see cref="Dead"/>.
+/// Numbers the values of one key that matter. A value matters only if it is a prefix of a value that an answer shows or
+/// a compare-and-set expects. Writes only replace or extend a value, so any other value cannot explain an answer before
+/// the next put or delete. All such values share one number, <see cref="Dead"/>.
 /// </summary>
 /// <remarks>
 /// The observed texts are sorted into rows. A prefix is stored as two numbers: the first row that starts with it, and
@@ -70,18 +70,22 @@ internal sealed class ValueGraph
     /// <summary>The pairs of values that matter where appending the suffix turns one into the other.</summary>
     public IReadOnlyList<(int From, int To)> EdgesOf(int suffix) => _edgesOfSuffix[suffix];
 
-    /// <summary>An answer at this position, or an operation that may happen until then, needs the value.</summary>
+    /// <summary>Records that an answer or an operation may require the value up to the given event position.</summary>
     public void Need(int node, int until) => _needed[node] = Math.Max(_needed[node], until);
 
-    /// <summary>A compare-and-set of unknown outcome leads from a value to another at any time.</summary>
+    /// <summary>
+    /// Records that a compare-and-set of unknown outcome may change one value into another at any time.
+    /// </summary>
     public void Connect(int from, int to) => _incoming[to].Add((from, Forever));
 
     /// <summary>The last position at which the value, or one that can grow from it, is needed; after it, the value is
     /// as good as dead.</summary>
     public int NeededUntil(int node) => _needed[node];
 
-    /// <summary>Passes each value's need on to the values that it can come from. Call it once, after all needs and
-    /// connections are known.</summary>
+    /// <summary>
+    /// Propagates needs backwards: if a value is needed, so are the values that can lead to it. Call it once, after all
+    /// needs and connections are known.
+    /// </summary>
     public void SpreadNeeds()
     {
         var open = new PriorityQueue<int, long>();
@@ -172,7 +176,10 @@ internal sealed class ValueGraph
         return low;
     }
 
-    /// <summary>The end of the rows that go on with a text after a prefix that all rows of the range share.</summary>
+    /// <summary>
+    /// All rows in the given range share a prefix. Returns the exclusive end of the rows in which the given text
+    /// follows that prefix.
+    /// </summary>
     private int EndOfPrefix(int first, int end, int prefix, ReadOnlySpan<char> text)
     {
         int low = first + 1, high = end;

@@ -5,8 +5,8 @@ namespace Orleans.Raft.Linearizability;
 
 /// <summary>
 /// Shows a violation as one HTML file: clients as rows, operations as bars, the longest order found in green with its
-/// numbers, the operation that fits nowhere in red. Only what lies around the failure is drawn. The horizontal axis is
-/// the order of events, not time, so that nothing is too short to see; times are in the tooltips.
+/// numbers, the operation that fits nowhere in red. Only the operations near the failure are drawn. The horizontal axis
+/// is the order of events, not time, so that nothing is too short to see; times are in the tooltips.
 /// </summary>
 public static class ViolationPicture
 {

@@ -9,7 +9,7 @@ public sealed record DeadlineChecker
 {
     private static readonly TimeSpan PromisedDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>How much faster or slower than the history's clock a node's clock may run, as a share.</summary>
+    /// <summary>How much faster or slower than the history's clock a node's clock may run, as a fraction.</summary>
     public double Drift { get; init; }
 
     /// <summary>How far the nodes' clocks jump ahead in all. Rows may expire that much earlier.</summary>

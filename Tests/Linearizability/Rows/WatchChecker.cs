@@ -38,7 +38,8 @@ public static class WatchChecker
 
     private static string? FindGap(RowObservation[] received, RowObservation[] calls, long started, bool hasCaughtUp)
     {
-        // A read after the start may show an earlier write. Every higher version was written after the start.
+        // Find the first version that the watch must deliver. A read after the watch started may return a version
+        // written before the start, but every higher version was written after the start.
         long firstOwed = calls.Where(call => call.Invoked > started && call.Version > 0).Concat(received)
             .Select(row => row.IsWrite ? row.Version : row.Version + 1).DefaultIfEmpty(long.MaxValue).Min();
         long lastOwed = hasCaughtUp ? long.MaxValue : received[^1].Version;
@@ -48,7 +49,7 @@ public static class WatchChecker
             RowObservation? change = byVersion.GetValueOrDefault(call.Version);
             if (change is not null && change.Value != call.Value) return $"watch differs: {change}, but {call}";
             if (change is null && call.Version >= firstOwed && call.Version <= lastOwed) return $"watch skips: {call}";
-            // No call knows the version at which a row expired.
+            // No call reports the version at which a row expired, so a missed removal needs a separate check.
             if (hasCaughtUp && call.Version == 0 && received is [.., { Value: not null } last]
                 && last.Returned < call.Invoked) return $"watch skips: the removal of {last}";
         }

@@ -47,7 +47,7 @@ public sealed class ListAppendChecker
 
     private string? FindDivergence() => AllReads
         .Where(read => !read.Elements.SequenceEqual(_longest[read.Key].Elements.Take(read.Elements.Count)))
-        .Select(read => $"incompatible reads: {read} is no prefix of {_longest[read.Key]}")
+        .Select(read => $"incompatible reads: {read} is not a prefix of {_longest[read.Key]}")
         .FirstOrDefault();
 
     private string? FindCycle()
