@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orleans.Raft.Processes
 {
-    /// <summary>Ties a child process to this one: however this one ends, also by a kill, the child ends too.</summary>
+    /// <summary>Makes a child process exit when the current process ends for any reason, including a kill.</summary>
     public static class LifeLine
     {
         /// <summary>
@@ -28,7 +28,7 @@ internal static class StartupHook
         while (input.ReadByte() >= 0)
         {
         }
-        // The parent is gone: nobody waits for an orderly end.
+        // The parent is gone, so nobody waits for an orderly shutdown.
         Process.GetCurrentProcess().Kill();
     })
     { IsBackground = true }.Start();

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Orleans.Raft.Processes;
 
 /// <summary>
-/// A process stopped by SIGSTOP. It continues when this object is disposed or this process ends, however it ends. A
+/// A process stopped by SIGSTOP. It continues when this object is disposed or this process ends for any reason. A
 /// stopped child cannot notice that its parent is gone, so a separate shell watches for that.
 /// </summary>
 public sealed class PausedProcess : IDisposable
@@ -34,7 +34,7 @@ public sealed class PausedProcess : IDisposable
         throw new InvalidOperationException($"Process {processId} cannot be stopped; it may have ended: {reason}");
     }
 
-    /// <summary>Continues the process, if it still is there.</summary>
+    /// <summary>Resumes the process, if it still exists.</summary>
     public void Dispose()
     {
         _keeper.StandardInput.Close();

@@ -7,7 +7,8 @@ namespace Orleans.Raft.Processes;
 /// <summary>Ports for programs that tests start.</summary>
 public static class Ports
 {
-    // A UDP socket of the same number reserves a port against all other callers, also in other processes.
+    // Each TCP port is reserved by binding the UDP port with the same number. This keeps all other callers from
+    // choosing it, even callers in other processes.
     private static readonly ConcurrentBag<Socket> s_reservations = [];
 
     /// <summary>A free TCP port that no other caller gets while this process runs. It lies below the ports that the
@@ -21,7 +22,8 @@ public static class Ports
             try
             {
                 reservation.Bind(endpoint);
-                // The probe does not listen, or a child that starts just now would keep the port busy for a moment.
+                // The probe only binds. If it listened, a child started at this moment would briefly keep the port
+                // busy.
                 using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 probe.Bind(endpoint);
                 s_reservations.Add(reservation);

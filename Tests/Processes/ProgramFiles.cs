@@ -18,7 +18,7 @@ public static class ProgramFiles
 
     /// <summary>
     /// Finds a program's assembly in its own output folder for the same configuration, or else beside this assembly.
-    /// The copy beside this one comes second: it may lack dependencies that this process gets from its framework.
+    /// The latter is only a fallback, because it may lack dependencies that this process gets from its framework.
     /// </summary>
     /// <param name="project">Such as <c>Silo</c>.</param>
     /// <exception cref="FileNotFoundException">It is not built.</exception>
@@ -37,7 +37,7 @@ public static class ProgramFiles
             }
         }
         string beside = Path.Combine(AppContext.BaseDirectory, file);
-        // The build copies only one of these two files for a program that it builds but does not reference.
+        // Check both files: the build copies only one of them if a program is built but not referenced.
         if (File.Exists(beside) && File.Exists(Path.ChangeExtension(beside, ".runtimeconfig.json"))) return beside;
         throw new FileNotFoundException($"{file} is neither in {AppContext.BaseDirectory} nor built in the same "
             + "configuration; run: dotnet build Orleans.Raft.sln -c Release");

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Orleans.Raft.Processes;
 
 /// <summary>
-/// A child process that speaks the shell's plain form: one command per line in, its result out. It ends when its
-/// standard input does, hence with this process, however that ends.
+/// A child process that uses the shell's plain format: it reads one command per line and prints the result. The child
+/// exits when its standard input closes, so it never outlives the current process.
 /// </summary>
 public sealed class ShellProcess : IDisposable
 {
@@ -82,12 +82,12 @@ public sealed class ShellProcess : IDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new TimeoutException($"The child said nothing for {deadline.TotalSeconds:F0} s. Its errors: "
+            throw new TimeoutException($"The child printed nothing for {deadline.TotalSeconds:F0} s. Its errors: "
                 + $"{Errors}");
         }
     }
 
-    /// <summary>Sends SIGKILL (on Windows: terminates) and waits for the end.</summary>
+    /// <summary>Sends SIGKILL (on Windows: terminates) and waits for the process to exit.</summary>
     public void Kill()
     {
         if (_disposed) return;

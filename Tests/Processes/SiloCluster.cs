@@ -22,17 +22,17 @@ public sealed class SiloCluster : IDisposable
     private (SmallDisk Disk, string Directory)? _smallDisk;
 
     /// <summary>Creates a cluster of three silos on this machine's loopback.</summary>
-    /// <param name="directory">Their data, membership and logs.</param>
-    /// <param name="arguments">More options of the silos' program.</param>
+    /// <param name="directory">Holds the silos' data, membership and logs.</param>
+    /// <param name="arguments">Additional command-line options for the silos.</param>
     public SiloCluster(string directory, params string[] arguments)
         : this(directory, SiloSeat.OnLoopback(MostSilos), Count, arguments)
     {
     }
 
-    /// <param name="directory">Their data, membership and logs.</param>
-    /// <param name="seats">One for each silo, including those that join later.</param>
+    /// <param name="directory">Holds the silos' data, membership and logs.</param>
+    /// <param name="seats">The address and ports of each silo, including those that join later.</param>
     /// <param name="formed">The initial number of silos.</param>
-    /// <param name="arguments">More options of the silos' program.</param>
+    /// <param name="arguments">Additional command-line options for the silos.</param>
     public SiloCluster(string directory, IReadOnlyList<SiloSeat> seats, int formed, params string[] arguments)
     {
         _directory = directory;
@@ -48,7 +48,7 @@ public sealed class SiloCluster : IDisposable
 
     public static string NameOf(int silo) => $"silo-{silo + 1}";
 
-    /// <summary>Puts the last silo's data on a small disk. To be called before it is started.</summary>
+    /// <summary>Puts the last silo's data on a small disk. Call this before that silo starts.</summary>
     /// <param name="mounted">Where the disk is mounted.</param>
     public void PutLastOn(SmallDisk disk, string mounted) => _smallDisk = (disk, mounted);
 
@@ -68,14 +68,14 @@ public sealed class SiloCluster : IDisposable
     public int Join()
     {
         if (_silos.Count == _seats.Count)
-            throw new InvalidOperationException($"There are {_seats.Count} silos, and there is no seat for another.");
+            throw new InvalidOperationException($"There are {_seats.Count} silos, and no address is left for another.");
         _silos.Add(null);
         Start(_silos.Count - 1);
         return _silos.Count - 1;
     }
 
     /// <summary>Waits until every silo's groups have leaders.</summary>
-    /// <exception cref="TimeoutException">Names those that are not ready.</exception>
+    /// <exception cref="TimeoutException">Some silos are not ready in time; the message names them.</exception>
     public async Task ReadyAsync(CancellationToken cancellation = default)
     {
         try
@@ -93,14 +93,14 @@ public sealed class SiloCluster : IDisposable
 
     public bool IsRunning(int silo) => _silos[silo] is { IsRunning: true };
 
-    /// <summary>Sends SIGKILL and waits for the end.</summary>
+    /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
     public void Kill(int silo) => _silos[silo]!.Kill();
 
-    /// <summary>Sends SIGTERM and waits for the end.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     /// <returns>The exit code.</returns>
     public Task<int> TerminateAsync(int silo) => _silos[silo]!.TerminateAsync();
 
-    /// <summary>Sends SIGSTOP; disposing of what is returned sends SIGCONT.</summary>
+    /// <summary>Sends SIGSTOP. Disposing the result sends SIGCONT.</summary>
     public PausedProcess Stop(int silo) => PausedProcess.Stop(_silos[silo]!.Id);
 
     public void Dispose()
@@ -123,7 +123,9 @@ public sealed class SiloCluster : IDisposable
         _silos[index] = SiloProcess.Start(name, start, Path.Combine(_directory, $"{name}.log"));
     }
 
-    /// <summary>The options that make a silo a node. Silos that share slots need none to join or leave.</summary>
+    /// <summary>
+    /// The options with which a silo forms or joins the cluster. Silos that share slots need no such options.
+    /// </summary>
     private string[] PartOf(int index)
     {
         if (_arguments.Contains("--slots")) return [];

@@ -57,7 +57,7 @@ public sealed class SiloProcess : IDisposable
         return new SiloProcess(process, name, ready.Task);
     }
 
-    /// <summary>Sends SIGTERM and waits for the end.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> TerminateAsync()
     {
@@ -67,7 +67,7 @@ public sealed class SiloProcess : IDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Sends SIGKILL (on Windows: terminates) and waits for the end.</summary>
+    /// <summary>Sends SIGKILL (on Windows: terminates) and waits for the process to exit.</summary>
     public void Kill()
     {
         if (!_process.HasExited) _process.Kill();

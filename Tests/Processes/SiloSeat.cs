@@ -3,11 +3,11 @@ using System.Net;
 
 namespace Orleans.Raft.Processes;
 
-/// <summary>Where a silo runs and is reached.</summary>
+/// <summary>The host that a silo runs on, and its address and ports.</summary>
 /// <param name="Entrance">A command prefix that runs a program there; empty for this host.</param>
 public sealed record SiloSeat(IPAddress Address, int SiloPort, int GatewayPort, IReadOnlyList<string> Entrance)
 {
-    /// <summary>Its gateway, as clients write it.</summary>
+    /// <summary>The silo's gateway address, in the format that clients accept.</summary>
     public string Gateway => new IPEndPoint(Address, GatewayPort).ToString();
 
     /// <summary>The silo's command-line options for this address and these ports.</summary>

@@ -71,7 +71,7 @@ public sealed class SmallDisk : IDisposable
     /// <summary>Makes a directory on the disk.</summary>
     public void MakeDirectory(string name) => Directory.CreateDirectory(Path.Combine(Outside, name));
 
-    /// <summary>Leaves no room on the disk; called again, takes what has become free since.</summary>
+    /// <summary>Fills the disk completely. Calling it again fills any space that has become free since.</summary>
     public void Fill()
     {
         byte[] chunk = new byte[ChunkBytes];
@@ -85,7 +85,7 @@ public sealed class SmallDisk : IDisposable
         }
     }
 
-    /// <summary>Gives back what <see cref="Fill"/> took.</summary>
+    /// <summary>Frees the space that <see cref="Fill"/> used.</summary>
     public void Free() => File.Delete(Path.Combine(Outside, Ballast));
 
     public void Dispose()
