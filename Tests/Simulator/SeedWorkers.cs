@@ -5,7 +5,7 @@ internal static class SeedWorkers
 {
     /// <param name="work">Is given 0, 1, 2, ... and is not called any more once it has returned false. It may run on
     /// several threads at once.</param>
-    /// <exception cref="InvalidOperationException">The work failed; says for which seed.</exception>
+    /// <exception cref="InvalidOperationException">The work failed; the message names the seed.</exception>
     public static void Run(ulong firstSeed, int workers, Func<int, bool> work)
     {
         int next = -1;

@@ -2,12 +2,16 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Simulator;
 
-/// <summary>Looks for fewer faults with which a run still fails in the same way: leaves out halves, quarters, ... single
-/// ones.</summary>
+/// <summary>
+/// Looks for a smaller set of faults with which a run still fails in the same way. It tries leaving out half of the
+/// faults, then a quarter, and so on down to single faults.
+/// </summary>
 public static partial class Shrinker
 {
     /// <summary>The failing run with the fewest faults found.</summary>
-    /// <param name="mostRuns">The most runs to try. None simulates more than the failing run did.</param>
+    /// <param name="mostRuns">
+    /// The maximum number of runs to try. No attempt simulates more than the failing run did.
+    /// </param>
     public static SimulationResult Shrink(SimulationResult failed, int mostRuns)
     {
         SimulationResult best = failed;

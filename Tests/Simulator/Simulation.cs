@@ -80,8 +80,10 @@ public sealed class Simulation
             TimeSpan.FromMilliseconds(_random.Next(4)));
     }
 
-    /// <summary>Draws a controller that acts quickly. Some runs replace nodes that are cut off for a few seconds, and
-    /// groups split by size.</summary>
+    /// <summary>
+    /// Chooses random settings for a controller that acts quickly. Some runs replace nodes that are cut off for a few
+    /// seconds, and groups split by size.
+    /// </summary>
     private ControllerOptions DrawController() => new()
     {
         ReportInterval = TimeSpan.FromMilliseconds(200),
@@ -121,7 +123,7 @@ public sealed class Simulation
         TimeSpan end = _cluster.Time.Now + _options.Duration;
         _faults.Begin();
         List<Running<bool>> running = StartClients(end);
-        // Backups keep groups from falling silent, so most seeds take none.
+        // Backups keep groups from becoming idle, so most seeds take none.
         if (_options.Seed % 3 == 0) running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
@@ -242,7 +244,7 @@ public sealed class Simulation
             if (found.Distinct().Count() > 1) NoteViolation($"replicas of {group} differ: {string.Join(", ", found)}");
             return;
         }
-        NoteViolation($"the replicas of {group} never had applied the same index when they were compared");
+        NoteViolation($"the replicas of {group} were at different applied indexes in every comparison");
     }
 
     private void CheckHistory()

@@ -22,7 +22,7 @@ public sealed record SimulationResult
     /// <summary>The elections of all groups, without the first of each.</summary>
     public required int Elections { get; init; }
 
-    /// <summary>How often a leader was found to have fallen silent, over all groups.</summary>
+    /// <summary>How often the leader of an idle group was seen to stop sending heartbeats, over all groups.</summary>
     public required int Silences { get; init; }
 
     /// <summary>Groups that were split off.</summary>
@@ -31,7 +31,7 @@ public sealed record SimulationResult
     /// <summary>Groups that another one took over.</summary>
     public required int Merges { get; init; }
 
-    /// <summary>How often a replica became a voter of a group that did not begin with it.</summary>
+    /// <summary>How many replicas became voters, not counting each group's initial voters.</summary>
     public required int Moves { get; init; }
 
     /// <summary>How often each kind of fault happened or each kind of request was done.</summary>
@@ -74,8 +74,10 @@ public sealed record SimulationResult
         Count(FaultKind.Isolation, FaultKind.Partition, FaultKind.OneWayCut, FaultKind.LinkCut,
             FaultKind.Swizzle);
 
-    /// <summary>Why this run proves too little; null if it did enough or had faults left out. The bar is low, because
-    /// faults may rightly stop most work. <see cref="SimulationRun"/> has a higher one for the average.</summary>
+    /// <summary>
+    /// Why this run proves too little; null if it did enough or had faults left out. The bar is low, because faults may
+    /// rightly stop most work. <see cref="SimulationRun"/> has a higher bar for the average over all seeds.
+    /// </summary>
     public string? Shortcoming
     {
         get

@@ -35,7 +35,7 @@ internal sealed class Administrator(StoreCluster cluster, SimulationTrace trace)
         }
     }
 
-    /// <summary>Waits until the controller knows a node as one that is up.</summary>
+    /// <summary>Waits until the controller reports a node as up.</summary>
     public async Task<bool> WaitUntilUpAsync(NodeName name)
     {
         for (TimeSpan end = cluster.Time.Now + Patience; cluster.Time.Now < end;)

@@ -27,7 +27,7 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
             }
             catch (KeyValueException failure) when (failure is UnavailableException or UpgradeNeededException)
             {
-                // Faults may prevent a backup. The counts show that not all are prevented.
+                // Faults may make a backup fail. The run's counts show that some backups still succeed.
             }
         }
     }

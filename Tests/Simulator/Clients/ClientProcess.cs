@@ -21,10 +21,12 @@ internal sealed class ClientProcess
         Client = Start();
     }
 
-    /// <summary>The living client.</summary>
+    /// <summary>The current client.</summary>
     public KvClient Client { get; private set; }
 
-    /// <summary>Holds back all requests for a while. They still leave after their calls have timed out.</summary>
+    /// <summary>
+    /// Holds back all requests for a while. They are sent afterwards, even if their calls have timed out.
+    /// </summary>
     public void Stall(TimeSpan time) => _stalledUntil = _cluster.Time.Now + time;
 
     /// <summary>Replaces the client. The dead one sends nothing more, but what it has sent may still arrive.</summary>

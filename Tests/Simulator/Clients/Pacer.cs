@@ -2,8 +2,10 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
-/// <summary>Limits the calls per second of all clients together; after an outage they may catch up. Now and then all
-/// clients rest, so that groups fall silent while faults go on.</summary>
+/// <summary>
+/// Limits the calls per second of all clients together; after an outage they may catch up. Now and then all clients
+/// rest, so that idle groups stop sending heartbeats while faults go on.
+/// </summary>
 internal sealed class Pacer(VirtualTime time, double perSecond, Random random)
 {
     private static readonly TimeSpan LongestLag = TimeSpan.FromSeconds(30);

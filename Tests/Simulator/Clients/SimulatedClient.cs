@@ -19,7 +19,7 @@ internal sealed class SimulatedClient(int number, ClientProcess process, Workloa
     /// <summary>Whether some reads trust the leader's lease.</summary>
     public required bool UsesLeases { get; init; }
 
-    /// <summary>Whether it takes no part in the history.</summary>
+    /// <summary>Whether this caller only puts its own keys, and so records nothing in the history.</summary>
     public bool PutsOnlyOwnKeys { get; init; }
 
     public long WritesAcknowledged { get; private set; }
@@ -44,7 +44,7 @@ internal sealed class SimulatedClient(int number, ClientProcess process, Workloa
         }
     }
 
-    /// <summary>Reads all shared keys once more, and every own key that was ever put.</summary>
+    /// <summary>Reads all shared keys once more, and every key of its own that this caller ever put.</summary>
     public async Task ReadAllAsync(Action<string> violated)
     {
         foreach (string key in PutsOnlyOwnKeys ? [] : workload.SharedKeys)

@@ -19,11 +19,11 @@ internal sealed class Workload
     private readonly int _callers;
 
     /// <param name="groups">How many groups there are at first.</param>
-    /// <param name="firstGroup">The place of the first group that shared keys are in.</param>
+    /// <param name="firstGroup">The position of the first group that holds shared keys.</param>
     /// <param name="callers">The number of callers that put keys of their own.</param>
     public Workload(int groups, int firstGroup, int callers)
     {
-        // A group's first key; the first group has none, and text keys begin at "!".
+        // Each prefix is a group's start key. The first group has no start key, so it uses "!", where text keys begin.
         _prefixes = [[.. "!"u8], .. FormationPlan.EvenSplitKeys(groups)];
         _callers = callers;
         SharedKeys = [.. Enumerable.Range(0, SharedKeyCount)
@@ -31,7 +31,8 @@ internal sealed class Workload
     }
 
     /// <summary>
-    /// The shared keys lie in pairs in the initial groups, so that scans find several rows. The last lies alone.
+    /// The shared keys. They are placed in the initial groups in pairs, so that scans find several rows. The last key
+    /// has no partner.
     /// </summary>
     public IReadOnlyList<string> SharedKeys { get; }
 

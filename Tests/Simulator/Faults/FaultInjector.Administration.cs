@@ -12,11 +12,11 @@ internal sealed partial class FaultInjector
     private const int FewestNodes = 4;
     private const int MostNodes = 7;
 
-    // Nodes that an administrator wants empty, or gone.
+    // Nodes that an administrator is draining or removing.
     private readonly SortedSet<NodeName> _leaving = [];
     private int _joined;
 
-    /// <summary>Nodes that stay.</summary>
+    /// <summary>Nodes that are not being drained or removed.</summary>
     private NodeName[] Staying => [.. _cluster.AllNames.Where(name => !_leaving.Contains(name) && name != Lost)];
 
     private bool Split(Fault fault, Random random)
@@ -33,7 +33,7 @@ internal sealed partial class FaultInjector
             await BetweenStepsAsync(() => LosePowerAfterSplit(name));
             return isDone;
         });
-        return false; // A request counts when it is done.
+        return false; // The request is counted later, when it has completed.
     }
 
     /// <summary>Makes snapshots of the new group fail on one node for lack of room, so the parent's log is needed for
@@ -97,7 +97,7 @@ internal sealed partial class FaultInjector
                 CutFor(lasting, [.. BothWays([leader], _cluster.AllNames.ToArray())]);
                 break;
             case 2:
-                Note(fault, $"{leader}, which leads {group}, stands still");
+                Note(fault, $"{leader}, which leads {group}, is paused");
                 _cluster.Pause(leader);
                 In(lasting, () => Resume(leader));
                 break;
@@ -233,8 +233,8 @@ internal sealed partial class FaultInjector
             CalmDisk(name);
             _loss.End();
         });
-        // Some nodes may not know of the replacement yet. Once the node is back, an administrator may remove it for
-        // good.
+        // Retry, because nodes that do not know of the replacement yet may refuse this node. Also stop if an
+        // administrator has removed the node for good after it came back.
         do
         {
             await BetweenStepsAsync(() =>

@@ -8,8 +8,9 @@ namespace Orleans.Raft.Simulator;
 internal sealed partial class FaultInjector
 {
     /// <summary>
-    /// Opens a node elsewhere, as if it were dead. The first process may be paused, or have a flush that arrives later.
-    /// Some nodes keep talking to it or are cut off with it. If it is also cut off from its database, it cannot notice.
+    /// Opens a node's storage in a second process, as if the node had died. The first process may be paused, or have a
+    /// flush that arrives late. Some nodes keep talking to the first process, or are partitioned together with it. If
+    /// the first process is also cut off from its database, it cannot notice that it was replaced.
     /// </summary>
     private bool OpenElsewhere(Fault fault, Random random)
     {
@@ -31,14 +32,14 @@ internal sealed partial class FaultInjector
             if (isBlind) CutFromDatabase(fault, victim);
             OpenElsewhere(fault, victim, others[..following], isParted, pause);
         });
-        return false; // It counts when the earlier opening has noticed.
+        return false; // The fault is counted when the first process notices that it is fenced.
     }
 
     private void OpenElsewhere(Fault fault, NodeName victim, NodeName[] following, bool isParted, TimeSpan pause)
     {
         Note(fault, $"{victim} is opened elsewhere, too; followed by {string.Join(' ', following)}"
             + (isParted ? ", cut off with it" : "")
-            + (pause > TimeSpan.Zero ? $", after {pause.TotalMilliseconds:F0} ms of standing still" : ""));
+            + (pause > TimeSpan.Zero ? $", after {pause.TotalMilliseconds:F0} ms of being paused" : ""));
         if (pause > TimeSpan.Zero) _cluster.Pause(victim);
         if (isParted)
         {
@@ -58,7 +59,10 @@ internal sealed partial class FaultInjector
         After(fault, database.MendConnections);
     }
 
-    /// <summary>The earlier of two openings of a node's storage must stop by itself. Its process then ends.</summary>
+    /// <summary>
+    /// If two processes have opened a node's storage, the node in the earlier process must stop by itself. This method
+    /// then ends that process.
+    /// </summary>
     private void StopReplaced()
     {
         if (_cluster.Databases.Count == 0) return;
@@ -76,7 +80,7 @@ internal sealed partial class FaultInjector
         if (PickUp(random) is not { } victim) return false;
         SimulatedDatabase database = _cluster.Databases[victim];
         database.BrokenPerMille = random.Next(10, 400);
-        Note(fault, $"the connection to the database of {victim} breaks in {database.BrokenPerMille} of 1000 questions");
+        Note(fault, $"the connection to the database of {victim} breaks in {database.BrokenPerMille} of 1000 requests");
         After(fault, () => database.BrokenPerMille = 0);
         return true;
     }
@@ -88,7 +92,7 @@ internal sealed partial class FaultInjector
         SimulatedDatabase database = _cluster.Databases[victim];
         database.FailNext(DatabaseQuestion.Flush, FailureMoment.AfterIt);
         _outcomes.ExpectFailure(fault, database, database.Broken);
-        return false; // It counts when it happens.
+        return false; // The fault is counted later, when it takes effect.
     }
 
     private bool TakeDatabaseDown(Fault fault, Random random)
@@ -101,8 +105,10 @@ internal sealed partial class FaultInjector
         return true;
     }
 
-    /// <summary>Whether a node could not start because its database did not answer, or because another opening took its
-    /// slot. That opening may have begun earlier and arrived later.</summary>
+    /// <summary>
+    /// Whether a node could not start because its database did not answer, or because another process took its slot.
+    /// That process's open request may have been sent earlier but arrived later.
+    /// </summary>
     private bool IsDatabaseAway(NodeName name, Exception failure) => failure is Storage.FencedException
         or DatabaseException { Failure: DatabaseFailure.Unavailable } && _cluster.Databases.ContainsKey(name);
 }

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Simulator;
 /// <content>Faults of processes, disks and clocks.</content>
 internal sealed partial class FaultInjector
 {
-    /// <summary>How much faster or slower a clock may run, as a share.</summary>
+    /// <summary>How much faster or slower a clock may run, as a fraction.</summary>
     public const double MostDrift = 0.04;
 
     private static readonly Type[] s_promises =
@@ -17,7 +17,7 @@ internal sealed partial class FaultInjector
         typeof(AppendEntriesRejection), typeof(TimeoutNow), typeof(SnapshotChunkReply),
     ];
 
-    // The crash that is waiting. A newer one replaces it.
+    // The pending crash, which waits for a message to be sent. A newer crash replaces it.
     private Moment? _moment;
 
     /// <summary>A crash that waits for a node to send something.</summary>
@@ -33,10 +33,10 @@ internal sealed partial class FaultInjector
             return true;
         }
         Type promise = s_promises[random.Next(s_promises.Length)];
-        Note(fault, $"{victim} is to die when it next sends {promise.Name}");
+        Note(fault, $"{victim} will die when it next sends {promise.Name}");
         _moment = new Moment(fault, victim, promise, loss);
         if (promise == typeof(RequestVoteReply)) CallForVote(victim, random);
-        return false; // It counts when it happens.
+        return false; // The fault is counted later, when the crash happens.
     }
 
     /// <summary>Votes are rare, so this provokes one: a leader hands over to a third replica, which asks the node for
@@ -79,7 +79,10 @@ internal sealed partial class FaultInjector
         After(fault, () => StartIfDown(victim));
     }
 
-    /// <summary>Unflushed data is still not durable after a restarted process has read it.</summary>
+    /// <summary>
+    /// Cuts the power soon after a restart. The restarted process can read unflushed data, but must not treat it as
+    /// durable.
+    /// </summary>
     private void LosePowerAfterRestart(Fault fault, NodeName victim, Random random) =>
         In(fault.Lasting + TimeSpan.FromMilliseconds(random.Next(1, 300)), () =>
         {
@@ -119,11 +122,11 @@ internal sealed partial class FaultInjector
         _cluster.CrashNode(victim, CrashLoss.Everything);
         if (_cluster.MediumOf(victim).RotDurable(random) is not { } where)
         {
-            Note(fault, $"{victim} dies; there is nothing to rot");
+            Note(fault, $"{victim} dies; there is no data to corrupt");
             After(fault, () => StartIfDown(victim));
             return false;
         }
-        Note(fault, $"{victim} dies and its disk rots: {where}");
+        Note(fault, $"{victim} dies and its disk is corrupted: {where}");
         Destroy(victim, fault);
         ExpectRefusal(victim, fault);
         return true;
@@ -138,7 +141,7 @@ internal sealed partial class FaultInjector
     private bool Pause(Fault fault, Random random)
     {
         if (PickUp(random) is not { } victim || _cluster.IsPaused(victim)) return false;
-        Note(fault, $"{victim} stands still for {fault.Lasting.TotalMilliseconds:F0} ms");
+        Note(fault, $"{victim} is paused for {fault.Lasting.TotalMilliseconds:F0} ms");
         _cluster.Pause(victim);
         After(fault, () => Resume(victim));
         return true;
@@ -181,7 +184,7 @@ internal sealed partial class FaultInjector
         SimulatedDisk disk = _cluster.Disks[victim];
         disk.FailNext(operation, where);
         _outcomes.ExpectFailure(fault, disk, disk.FailedOperations);
-        return false; // It counts when it happens.
+        return false; // The fault is counted later, when the operation fails.
     }
 
     private bool FillDisk(Fault fault, Random random)
@@ -197,7 +200,7 @@ internal sealed partial class FaultInjector
             disk.FreeBytes = null;
             if (disk.WritesWithoutRoom > before) _outcomes.Count(fault.Kind);
         });
-        return false; // It counts if a write failed.
+        return false; // The fault is counted only if a write fails.
     }
 
     /// <summary>Whether a node may refuse to start for the time being: its disk is full, or failed just then, or its
@@ -259,7 +262,7 @@ internal sealed partial class FaultInjector
                 return false; // The disk failed or the node died meanwhile; that is noticed elsewhere.
             }
         });
-        return false; // The fault counts when the older instance has noticed.
+        return false; // The fault is counted when the older instance notices that it is fenced.
     }
 
     private bool Transfer(Fault fault, Random random)

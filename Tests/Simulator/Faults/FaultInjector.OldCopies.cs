@@ -18,7 +18,7 @@ internal sealed partial class FaultInjector
         SimulatedDisk copy = _cluster.Disks[victim].Clone(random.Next());
         In(TimeSpan.FromMilliseconds(100), () => StartIfDown(victim));
         In(fault.Lasting + TimeSpan.FromSeconds(2), () => PutBack(fault, victim, copy, store));
-        return false; // It counts when the node has the copy.
+        return false; // The fault is counted later, when the node gets the copy.
     }
 
     private void PutBack(Fault fault, NodeName victim, SimulatedDisk copy, StoreId store)
@@ -33,7 +33,7 @@ internal sealed partial class FaultInjector
         _cluster.Disks[victim] = copy;
         CalmDisk(victim);
         _loss.ExpectRefusal();
-        // This must happen before another node joins, because a new node cannot recognize the copy.
+        // Restart before another node joins, because a new node cannot tell that the disk is an old copy.
         In(TimeSpan.FromMilliseconds(50), () => StartIfDown(victim));
         _outcomes.Count(fault.Kind);
     }
@@ -42,7 +42,8 @@ internal sealed partial class FaultInjector
     private bool IsKnownToAll(NodeName name, StoreId store)
     {
         if (!_cluster.IsFormed(name) || _cluster.Nodes[name] is not { Folders.Life: { } life } node) return false;
-        // The node was replaced meanwhile. Its former disk may start, because no member accepts its messages.
+        // The node was replaced meanwhile. It is allowed to start from a copy of its former disk, because no member
+        // would accept its messages.
         if (node.Storage.StoreId != store) return false;
         return _cluster.AllNames.All(other => other == name
             || (_cluster.IsFormed(other) && _cluster.Nodes[other].Folders.HasNoted(store, life)));

@@ -24,7 +24,7 @@ internal sealed partial class FaultInjector
     // Nodes that stopped after a disk failure and will be restarted.
     private readonly SortedSet<NodeName> _restarting = [];
 
-    // How many operations a node's disk had failed when it was last started.
+    // The number of failed operations on each node's disk when the node was last started.
     private readonly SortedDictionary<NodeName, long> _failedBefore = [];
 
     private readonly TimeSpan _calmDiskLatency;
@@ -80,7 +80,7 @@ internal sealed partial class FaultInjector
     /// <inheritdoc cref="FaultTimeline.Next"/>
     public TimeSpan? Next => _timeline.Next;
 
-    /// <summary>Does what is due.</summary>
+    /// <summary>Begins and ends the faults that are due.</summary>
     public void Step()
     {
         // Check the effects of faults first, while the faults that explain them still last.

@@ -8,12 +8,15 @@ public enum FaultKind
     /// machine then soon loses power.</summary>
     Crash,
 
-    /// <summary>A node's machine loses power and with it all that was not flushed, often at the very moment at which
-    /// it promises something. It starts again later.</summary>
+    /// <summary>
+    /// A node's machine loses power, and all unflushed data is lost. This often happens just as the node sends a vote
+    /// or another Raft message. The node restarts later.
+    /// </summary>
     PowerLoss,
 
-    /// <summary>As <see cref="PowerLoss"/>, but any part of what was not flushed survives: batches are torn. Disks
-    /// only.</summary>
+    /// <summary>
+    /// As <see cref="PowerLoss"/>, but a random part of the unflushed data survives, so batches are torn. Disks only.
+    /// </summary>
     TornWrite,
 
     /// <summary>All nodes lose power at once.</summary>
@@ -32,13 +35,13 @@ public enum FaultKind
     /// </summary>
     Rot,
 
-    /// <summary>A node's process stands still, mostly for longer than an election timeout.</summary>
+    /// <summary>A node's process is paused, usually for longer than an election timeout.</summary>
     Pause,
 
     /// <summary>A node is cut off from all others, in both directions.</summary>
     Isolation,
 
-    /// <summary>The nodes fall into two halves.</summary>
+    /// <summary>The network splits the nodes into two halves.</summary>
     Partition,
 
     /// <summary>The frames that one node sends are lost, but it still receives.</summary>
@@ -50,7 +53,7 @@ public enum FaultKind
     /// <summary>Nodes are cut off one after the other and come back in another order.</summary>
     Swizzle,
 
-    /// <summary>All frames from one node to another, or to all others, take long.</summary>
+    /// <summary>All frames from one node to another, or to all others, are delayed.</summary>
     SlowLink,
 
     /// <summary>Many frames, and requests of clients, are lost.</summary>
@@ -62,7 +65,7 @@ public enum FaultKind
     /// <summary>Some frames take so long that many later ones overtake them.</summary>
     LongTail,
 
-    /// <summary>A node's disk takes long for every write and flush.</summary>
+    /// <summary>Every write and flush on a node's disk is slow.</summary>
     SlowDisk,
 
     /// <summary>A node's disk does not answer flushes for a while.</summary>
@@ -71,8 +74,10 @@ public enum FaultKind
     /// <summary>A node's disk fails a flush: the node must stop. It starts again later. Disks only.</summary>
     FailedFlush,
 
-    /// <summary>A node's disk fails a write. After a log write the node must stop; a snapshot is given up. Disks
-    /// only.</summary>
+    /// <summary>
+    /// A write to a node's disk fails. If it was a log write, the node must stop; if it was a snapshot write, the
+    /// snapshot is abandoned. Disks only.
+    /// </summary>
     FailedWrite,
 
     /// <summary>A node's disk has no room for a while.</summary>
@@ -86,7 +91,10 @@ public enum FaultKind
     /// </summary>
     ClockJump,
 
-    /// <summary>A live replica is opened a second time on its node; the first goes on until it notices.</summary>
+    /// <summary>
+    /// A running replica is opened a second time on its node. The first instance keeps running until it notices that it
+    /// is fenced.
+    /// </summary>
     SecondInstance,
 
     /// <summary>Leadership is handed to another replica.</summary>
@@ -99,8 +107,10 @@ public enum FaultKind
     /// the transaction's groups then splits, merges or loses its leader.</summary>
     InterruptedCommit,
 
-    /// <summary>A node's storage is opened a second time, in another process, as when the node is taken for dead; the
-    /// first goes on, reached by some nodes and clients, until it notices. Databases only.</summary>
+    /// <summary>
+    /// A second process opens a node's storage, as happens when the node is presumed dead. The first process keeps
+    /// running until it notices that it is fenced, and some nodes and clients still reach it. Databases only.
+    /// </summary>
     SecondOpening,
 
     /// <summary>
@@ -139,10 +149,13 @@ public enum FaultKind
     /// <summary>A node is drained; then it gets replicas again, or is removed.</summary>
     Drain,
 
-    /// <summary>A node that is up is removed; when it is empty, it goes for good.</summary>
+    /// <summary>A running node is removed. Once it holds no replicas, it shuts down permanently.</summary>
     Removal,
 
-    /// <summary>A node dies with its disk and never comes back; it is removed before or after it counts as gone.</summary>
+    /// <summary>
+    /// A node dies, loses its disk and never comes back. It is removed either before or after the controller declares
+    /// it gone.
+    /// </summary>
     LostNode,
 
     /// <summary>Balancing is switched off for a while.</summary>

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Simulator;
 /// <param name="Lasting">The fault is undone after this time.</param>
 public sealed record Fault(int Number, FaultKind Kind, TimeSpan At, TimeSpan Lasting, int Seed);
 
-/// <summary>How vicious a run is.</summary>
+/// <summary>How severe the faults of a run are.</summary>
 public enum FaultMix
 {
     Calm,
@@ -41,7 +41,7 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         random.Shuffle(kinds);
         // Half of the runs have no clock jumps, so that lease reads meet all other faults.
         if (random.Next(2) == 0) kinds = [.. kinds.Where(kind => kind != FaultKind.ClockJump)];
-        // Some runs see few kinds often, others all of them.
+        // Some runs repeat a few kinds of faults often; other runs use all kinds.
         int few = Math.Min(kinds.Length, mix switch { FaultMix.Calm => 6, FaultMix.Rough => 9, _ => kinds.Length });
         kinds = [.. kinds.Take(random.Next(few, kinds.Length + 1))];
 

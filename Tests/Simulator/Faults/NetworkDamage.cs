@@ -9,7 +9,8 @@ internal sealed class NetworkDamage(StoreCluster cluster, SimulationTrace trace)
     private readonly NetworkFaults _calmNetwork = cluster.Network.Faults;
     private readonly double _calmClientLoss = cluster.ClientLoss;
 
-    // How many faults cut a direction: it works again when the last of them ends.
+    // The number of active faults that cut each direction of a link. The direction works again when the last of them
+    // ends.
     private readonly Dictionary<(NodeName From, NodeName To), int> _cuts = [];
 
     public void Worsen(FaultKind kind, double share, Random random)

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
-/// <content>Groups that take over others.</content>
+/// <content>Checks merges, in which a target group takes over a source group.</content>
 internal sealed partial class InvariantChecker
 {
     private readonly Dictionary<MergeId, MergeRecord> _merges = [];
@@ -100,7 +100,8 @@ internal sealed partial class InvariantChecker
         GroupStateSnapshot source)
     {
         MergeId merge = before.Merges.Incoming!.Merge;
-        // Other entries may have been applied in the same turn.
+        // Replay the log to get the states just before and after the merge, because the replica may have applied other
+        // entries in the same turn.
         GroupState state = GroupState.From(before, replica.State.Faults);
         GroupStateSnapshot target = before;
         while (state.Merges.Last != merge)

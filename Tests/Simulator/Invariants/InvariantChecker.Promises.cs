@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
-/// <content>Checks that replicas keep their promises across restarts.</content>
+/// <content>Checks that replicas keep their promises (votes and acknowledgements) across restarts.</content>
 internal sealed partial class InvariantChecker
 {
     /// <summary>Takes note of a promise at the moment it leaves its node.</summary>
@@ -11,8 +11,9 @@ internal sealed partial class InvariantChecker
         NotePromise(from, address, message, cluster.YoungestReplicaOf(from, address.Group));
 
     /// <summary>
-    /// Like <see cref="NoteSent"/>, for the earlier of two openings of a node's storage. It may send a promise late,
-    /// but must have stored it before the later opening began. So the later opening must know the promise.
+    /// Like <see cref="NoteSent"/>, for the earlier of two processes that have opened a node's storage. That process
+    /// may send a promise late, but must have stored it before the later process opened the storage. So the later
+    /// process must know the promise.
     /// </summary>
     public void NoteSentByEarlier(NodeName from, MessageAddress address, RaftMessage message)
     {
@@ -20,7 +21,7 @@ internal sealed partial class InvariantChecker
         NotePromise(from, address, message, replica);
         GroupRecord group = Of(address.Group);
         ReplicaRecord record = group.Of(address.From, from);
-        // If no later opening is complete yet, the promise is checked when that opening begins its life.
+        // If the later process has not opened the replica yet, BeginLife checks the promise when it does.
         if (record.Birth is not { } birth || cluster.Nodes.GetValueOrDefault(from) != birth.Node) return;
         switch (message)
         {
@@ -50,7 +51,7 @@ internal sealed partial class InvariantChecker
         bool mustHave = term == birth.Term || IsCommitted(group, acknowledged);
         if (term > birth.Term || (mustHave && !birth.Has(acknowledged)))
             violated($"{node} {group.Group} acknowledged {acknowledged} in {term} after its storage was opened "
-                + $"elsewhere, in {birth.Term} and without that");
+                + $"elsewhere, in {birth.Term} and without that entry");
     }
 
     private static bool IsCommitted(GroupRecord group, EntryId entry) => entry.Index.Value is var index && index > 0
@@ -66,7 +67,7 @@ internal sealed partial class InvariantChecker
                 NoteVote(address, from, record, reply.Term, address.To);
                 break;
             case AppendEntriesReply reply: NoteAcknowledgement(address.From, replica, record, reply); break;
-            default: break; // It promises nothing that must outlive a crash.
+            default: break; // Other messages promise nothing that must survive a crash.
         }
     }
 
@@ -91,7 +92,9 @@ internal sealed partial class InvariantChecker
         record.Acknowledged = new EntryId(term, reply.MatchIndex);
     }
 
-    /// <summary>A new life must remember what earlier ones promised. Raft figure 2.</summary>
+    /// <summary>
+    /// Checks that a reopened replica remembers the promises of its earlier instances. Raft figure 2.
+    /// </summary>
     private void BeginLife(GroupRecord group, ReplicaRecord record, NodeName node, Replica replica)
     {
         RaftNode core = replica.Core;
@@ -124,7 +127,7 @@ internal sealed partial class InvariantChecker
         record.Last = EntryId.Zero;
     }
 
-    /// <summary>The entries that a replica last considered durable must be there in its next life.</summary>
+    /// <summary>The entries that a replica last considered durable must still be there when it is reopened.</summary>
     private void CheckDurable(GroupRecord group, ReplicaRecord record, NodeName node, RaftNode core)
     {
         LogIndex durable = record.Durable;
@@ -155,7 +158,7 @@ internal sealed partial class InvariantChecker
 
         bool HasOnDisk(ReplicaRecord record) => record.Compacted.Value >= index
             || (record.Durable.Value >= index && record.Log[(int)index] == entry.Term)
-            // An earlier opening that is no longer checked may have written the entry and acknowledged it late.
+            // An earlier process that is no longer checked may have written the entry and acknowledged it late.
             || cluster.MediumOf(record.Node).Holds(
                 group.Group, record.Id, new EntryId(entry.Term, new LogIndex(index)));
     }
@@ -205,7 +208,8 @@ internal sealed partial class InvariantChecker
             foreach (ReplicaRecord record in group.Replicas.Values)
             {
                 if (record.IsRetired || !cluster.Nodes.TryGetValue(record.Node, out StoreNode? node)) continue;
-                // The removal may not be durable yet. By the second check it is, or the disk counts as stalled.
+                // The removal may not be durable yet, so require it in two checks in a row. By the second check it is
+                // either durable, or the disk is reported as stalled.
                 bool isGone = node.Storage is { Failure: null, StalledFor.Ticks: 0 }
                     && node.Storage.FindReplica(group.Group).Removed >= record.Id;
                 record.IsRetired = isGone && record.IsRetiring;

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Simulator;
 /// <content>Checks the states that replicas reach by applying entries.</content>
 internal sealed partial class InvariantChecker
 {
-    // Digesting a state costs more than all else in a step.
+    // States are digested only at some indexes, because a digest costs more than the rest of a step.
     private const int DigestEvery = 32;
 
     private readonly HashSet<(GroupId, ReplicaId, NodeName)> _compared = [];
@@ -50,7 +50,7 @@ internal sealed partial class InvariantChecker
         record.Applied = replica.Core.LastApplied;
         if (replica.StopReason is not null) return;
         GroupState state = replica.State;
-        if (state.LastApplied.Index != record.Applied) return; // A snapshot is on its way into the state.
+        if (state.LastApplied.Index != record.Applied) return; // A snapshot is still being loaded.
         NoteMerges(group, record, node, replica);
         NoteRange(group, node, state.Descriptor);
         record.Sessions = (record.Sessions.Now, state.SessionCount);
@@ -92,7 +92,7 @@ internal sealed partial class InvariantChecker
         }
     }
 
-    /// <summary>Sessions travel with a split.</summary>
+    /// <summary>Checks that a split-off group inherits the sessions of its parent.</summary>
     private void CheckSessions(NodeName name, StoreNode node, GroupStateSnapshot child)
     {
         if (child.Sessions.Length > 0) return;
@@ -109,7 +109,7 @@ internal sealed partial class InvariantChecker
     {
         if (!group.Digests.TryAdd(applied, (checksum, node))
             && group.Digests[applied] is var known && known.Checksum != checksum)
-            violated($"{node} {group.Group} has at {applied} a state with checksum {checksum:x8}, {known.Of} had "
+            violated($"{node} {group.Group} at {applied} has a state with checksum {checksum:x8}, {known.Of} had "
                 + $"{known.Checksum:x8} there");
     }
 
@@ -130,8 +130,10 @@ internal sealed partial class InvariantChecker
         if (end.Length > 0) violated($"the keys from {Convert.ToHexStringLower(end)} on are in no group");
     }
 
-    /// <summary>The controller's descriptors must never be newer than the groups' own. They may go back only when it
-    /// reloads its rows.</summary>
+    /// <summary>
+    /// The controller's descriptors must never be newer than the groups' own. Their versions may decrease only when the
+    /// controller reloads its rows.
+    /// </summary>
     private void CheckMap()
     {
         foreach ((NodeName name, StoreNode node) in cluster.Nodes)

@@ -10,8 +10,8 @@ namespace Orleans.Raft.Simulator;
 /// agree in an entry agree before it. A committed entry never changes, is on the disks of such a majority, and is in
 /// every later leader's log. Votes and acknowledgements survive crashes. Removed replicas never return. Equal entries
 /// give equal states. Ranges have no overlap or gap. A frozen group does not change, and a merge moves all of it or
-/// nothing. A silent leader has no lease. If a node's storage is open twice, the later opening is the replica, and the
-/// earlier one promises nothing new.
+/// nothing. A silent leader has no lease. If a node's storage is open twice, the later process owns the replicas, and
+/// the earlier process must make no new promises.
 /// </summary>
 /// <param name="groups">The initial number of groups.</param>
 internal sealed partial class InvariantChecker(
@@ -24,7 +24,7 @@ internal sealed partial class InvariantChecker(
     private readonly Dictionary<Replica, ReplicaRecord> _earlier = [];
     private readonly Queue<(GroupRecord Group, ulong Index, ReplicaRecord By, Configuration? Joint)> _unchecked = [];
 
-    // How many operations each node's disk or database had failed at the last look.
+    // The number of failed operations on each node's disk or database at the last check.
     private readonly Dictionary<NodeName, long> _failed = [];
     private long _failedInAll;
     private TimeSpan _rareAt;
@@ -35,10 +35,10 @@ internal sealed partial class InvariantChecker(
     /// <summary>The elections of all groups, without the first of each.</summary>
     public int Elections => _groups.Values.Sum(group => Math.Max(0, group.Leaders.Count - 1));
 
-    /// <summary>How often a leader had fallen silent.</summary>
+    /// <summary>How often the leader of an idle group stopped sending heartbeats.</summary>
     public int Silences { get; private set; }
 
-    /// <summary>How often a replica became a voter of a group that it was not formed with.</summary>
+    /// <summary>How many replicas became voters, not counting each group's initial voters.</summary>
     public int Moves => _groups.Values.Sum(group => Math.Max(0, group.Voters.Count - 3));
 
     public Outages Outages { get; } = new(cluster, RareInterval);
@@ -120,8 +120,10 @@ internal sealed partial class InvariantChecker(
         record.Last = core.LastEntry;
     }
 
-    /// <summary>Checks only the applied state of the earlier of two openings. Committed entries are the same
-    /// everywhere, but the rest of its log may be obsolete.</summary>
+    /// <summary>
+    /// Checks only the applied state of a replica in the earlier of a node's two processes. Committed entries are the
+    /// same everywhere, but the rest of its log may be obsolete.
+    /// </summary>
     private void CheckEarlier(NodeName node, StoreNode earlier, Replica replica)
     {
         if (replica.AwaitsBase) return;
@@ -136,7 +138,7 @@ internal sealed partial class InvariantChecker(
     /// <summary>A replica stops when it is fenced or its node or disk failed, and for no other reason.</summary>
     private void CheckStop(NodeName node, StoreNode host, Replica replica, ReplicaRecord record)
     {
-        // A failed snapshot file stops its replica, and not the node. A fenced one is "stopped", not "failed".
+        // A snapshot file error stops only its replica, not the node. A fenced replica reports "stopped", not "failed".
         if (replica.Status.Role == "failed" && host.Storage.Failure is null
             && !(cluster.MediumOf(node).FailedOperations > record.FailedBefore
                 && replica.StopReason!.StartsWith("its storage failed", StringComparison.Ordinal)))
@@ -153,7 +155,7 @@ internal sealed partial class InvariantChecker(
         for (ulong index = last; index > log.Compacted.Index.Value; index--)
         {
             ref readonly LogEntry entry = ref log[new LogIndex(index)];
-            // From here on down the log is as it was seen before.
+            // This entry and all earlier ones are unchanged since the last check.
             if (index <= record.Last.Index.Value && seen[(int)index] == entry.Term) break;
             seen[(int)index] = entry.Term;
             log.TryTermAt(entry.Index.Previous(), out Term before);
@@ -195,7 +197,7 @@ internal sealed partial class InvariantChecker(
         }
     }
 
-    /// <summary>The joint configuration that an entry brings; null if it brings none, or is in a snapshot only.</summary>
+    /// <summary>The joint configuration in an entry; null if the entry holds none, or was compacted.</summary>
     private static Configuration? JointAt(RaftLog log, LogIndex index)
     {
         if (index <= log.Compacted.Index || log[index].Kind != EntryKind.Configuration) return null;
@@ -204,7 +206,9 @@ internal sealed partial class InvariantChecker(
         return configuration.IsJoint ? configuration : null;
     }
 
-    /// <summary>Raft §5.2 and §5.4: one leader in a term, and it has all that was committed in terms before.</summary>
+    /// <summary>
+    /// Raft §5.2 and §5.4: a term has one leader, whose log holds all entries committed in earlier terms.
+    /// </summary>
     private void NoteLeader(GroupRecord group, ReplicaRecord record, NodeName node, RaftNode core)
     {
         trace.Note($"{node} leads {group.Group} in {core.Term}");

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Simulator;
 /// <summary>Everything that the checker has seen of one merge.</summary>
 internal sealed class MergeRecord
 {
-    /// <summary>The group that ends; null until a replica is seen to take part in the merge.</summary>
+    /// <summary>The group that is taken over; null until a replica is seen to take part in the merge.</summary>
     public GroupId? Source { get; set; }
 
     /// <summary>The source's frozen state, and the checksum that the target must receive; null if it was not

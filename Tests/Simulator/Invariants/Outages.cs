@@ -38,7 +38,7 @@ internal sealed class Outages(StoreCluster cluster, TimeSpan interval)
     public TimeSpan LostTime(string key, TimeSpan from, TimeSpan to)
     {
         byte[] bytes = Operation.Bytes(key);
-        // A sample shows an event a little late.
+        // An event shows up in the samples a little after it happened, so extend the period.
         TimeSpan end = to + 2 * interval;
         TimeSpan measuredFrom = _leaders.Where(leader => leader.At <= end && leader.Range.Contains(bytes))
             .Select(leader => leader.CaughtUpSince).Append(from).Max();

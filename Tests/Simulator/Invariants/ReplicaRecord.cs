@@ -24,7 +24,7 @@ internal sealed record ReplicaBirth(
             && Terms[(int)(entry.Index.Value - Compacted.Value) - 1] == entry.Term);
 }
 
-/// <summary>The last seen state of a replica, and the promises of all its lives.</summary>
+/// <summary>The last seen state of a replica, and the promises that it has made across all its restarts.</summary>
 internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
 {
     public ReplicaId Id => id;
@@ -43,14 +43,18 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     public (Configuration Before, Configuration Now) Configurations { get; set; } =
         (Configuration.None, Configuration.None);
 
-    /// <summary>The present life; null before the first.</summary>
+    /// <summary>
+    /// The current instance of the replica, which changes each time it is reopened; null before the first instance is
+    /// seen.
+    /// </summary>
     public Replica? Life { get; set; }
 
-    /// <summary>The initial state of this life, if an earlier opening of the storage was still running; else
-    /// null.</summary>
+    /// <summary>
+    /// The initial state of the current instance, if an earlier process still had the storage open; otherwise null.
+    /// </summary>
     public ReplicaBirth? Birth { get; set; }
 
-    /// <summary>How many sessions its state held when it was last looked at, and the time before.</summary>
+    /// <summary>The number of sessions in its state at the last two checks.</summary>
     public (int Before, int Now) Sessions { get; set; }
 
     /// <summary>Its merge state at the last check.</summary>
@@ -62,8 +66,10 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     /// <summary><see cref="Replica.Turns"/> at the last check.</summary>
     public long Turns { get; set; }
 
-    /// <summary>How many operations its disk had failed at the last check before this life. An operation may fail
-    /// before the replica is first seen.</summary>
+    /// <summary>
+    /// The number of failed operations on its disk at the last check before the current instance appeared. The earlier
+    /// count is needed because an operation may fail before the instance is first seen.
+    /// </summary>
     public long FailedBefore { get; set; }
 
     public Term Term { get; set; }
@@ -79,23 +85,25 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
 
     public EntryId Last { get; set; }
 
-    /// <summary>The last index that its core considered durable.</summary>
+    /// <summary>The last index that the replica's core considered durable.</summary>
     public LogIndex Durable { get; set; }
 
-    /// <summary>The last index whose entry is in its snapshot only.</summary>
+    /// <summary>The last index whose entry is only in the snapshot.</summary>
     public LogIndex Compacted { get; set; }
 
-    /// <summary>The terms of its log's entries as last seen, by index; only those after the first one seen in this life
-    /// mean anything.</summary>
+    /// <summary>
+    /// The terms of the entries, by index. Only the terms after the first entry seen in the replica's current instance
+    /// are valid.
+    /// </summary>
     public List<Term> Log { get; } = [];
 
-    /// <summary>The votes that it sent, by term.</summary>
+    /// <summary>The votes that the replica sent, by term.</summary>
     public Dictionary<Term, ReplicaId> Votes { get; } = [];
 
-    /// <summary>The newest term that any of its promises was made in.</summary>
+    /// <summary>The highest term in which the replica has voted or acknowledged entries.</summary>
     public Term PromisedTerm { get; set; }
 
-    /// <summary>The last entry it acknowledged to the leader of <see cref="AcknowledgedIn"/>.</summary>
+    /// <summary>The last entry that the replica acknowledged to the leader of <see cref="AcknowledgedIn"/>.</summary>
     public EntryId Acknowledged { get; set; }
 
     public Term AcknowledgedIn { get; set; }

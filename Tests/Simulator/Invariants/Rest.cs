@@ -9,8 +9,8 @@ internal static class Rest
 {
     /// <summary>
     /// Says why the cluster is not at rest; null if it is. At rest, each group has its replicas open on nodes that
-    /// stay, and no node has any other. No lock or commit record is left. The controller knows all groups and plans
-    /// nothing.
+    /// stay, and no node has any other replica. No lock or commit record is left. The controller knows all groups and
+    /// plans nothing.
     /// </summary>
     public static string? WhatIsMissing(StoreCluster cluster, InvariantChecker invariants)
     {
