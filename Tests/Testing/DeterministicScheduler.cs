@@ -5,7 +5,7 @@ namespace Orleans.Raft.Testing;
 /// <summary>
 /// Runs queued tasks on the thread that asks for it, one at a time: oldest first, or in an order drawn from a seed.
 /// Tasks may be queued from any thread, but a run is repeatable only if all of them come from tasks of this scheduler
-/// or of its lanes.
+/// or of its lanes (the schedulers of single simulated processes).
 /// </summary>
 /// <param name="seed">Null to run the oldest task first.</param>
 public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
@@ -35,7 +35,10 @@ public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
         }
     }
 
-    /// <summary>A scheduler whose tasks are run by this one, among all others, and which can be paused.</summary>
+    /// <summary>
+    /// Creates a lane: a scheduler that can be paused, and whose tasks this scheduler runs together with all other
+    /// tasks.
+    /// </summary>
     public NodeScheduler CreateLane() => new(this);
 
     /// <summary>
@@ -46,7 +49,7 @@ public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
     {
         if (_running) throw new InvalidOperationException("A task of this scheduler may not run the scheduler.");
         if (!TryTake(out QueuedTask next)) return false;
-        // A context of the test framework would take continuations away from this scheduler.
+        // The test framework's synchronization context would run continuations outside this scheduler.
         SynchronizationContext? context = SynchronizationContext.Current;
         if (context is not null) SynchronizationContext.SetSynchronizationContext(null);
         _running = true;
@@ -77,10 +80,10 @@ public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
         return steps;
     }
 
-    /// <summary>Starts work here without running it.</summary>
+    /// <summary>Queues work on this scheduler without running it yet.</summary>
     public Task Start(Func<Task> work) => StartedWork.On(this, work);
 
-    /// <summary>Starts work here without running it.</summary>
+    /// <summary>Queues work on this scheduler without running it yet.</summary>
     public Task<T> Start<T>(Func<Task<T>> work) => StartedWork.On(this, work);
 
     /// <summary>
@@ -103,7 +106,7 @@ public sealed class DeterministicScheduler(int? seed = null) : TaskScheduler
         lock (_lock) _queue.Add(new QueuedTask(lane, task));
     }
 
-    /// <summary>Takes back what a lane has queued, oldest first.</summary>
+    /// <summary>Removes a lane's tasks from the queue and returns them, oldest first.</summary>
     internal List<Task> Withdraw(NodeScheduler lane)
     {
         lock (_lock)

@@ -1,9 +1,10 @@
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// One simulated node's own clocks over true virtual time: they may drift, the monotonic one may jump forward, the wall
-/// clock either way. They outlive the node's process. Timers go by the monotonic clock; their callbacks run in the
-/// node's lane, and a timer whose callback still waits there is not queued a second time.
+/// The monotonic clock and wall clock of one simulated node, derived from the simulation's true time. Both may drift.
+/// The monotonic clock may jump forward, and the wall clock in either direction. The clocks outlive the node's process.
+/// Timers follow the monotonic clock, and their callbacks run on the node's scheduler. A timer whose callback is still
+/// queued there is not queued a second time.
 /// </summary>
 public sealed class NodeClock : TimeProvider
 {
@@ -42,7 +43,7 @@ public sealed class NodeClock : TimeProvider
 
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
-    /// <summary>Where the callbacks of timers made from now on run.</summary>
+    /// <summary>The scheduler that runs the callbacks of timers created from now on.</summary>
     internal NodeScheduler Lane { get; set; }
 
     /// <summary>Moves both clocks forward at once; timers that are due then fire.</summary>

@@ -22,10 +22,10 @@ public sealed class NodeScheduler : TaskScheduler
     /// <summary>Whether its node was killed: nothing runs here any more.</summary>
     public bool IsDiscarded { get; private set; }
 
-    /// <summary>Starts work here without running it. It never ends if the lane is discarded.</summary>
+    /// <summary>Queues work without running it yet. The work never completes if the lane is discarded.</summary>
     public Task Start(Func<Task> work) => StartedWork.On(this, work);
 
-    /// <summary>Starts work here without running it. It never ends if the lane is discarded.</summary>
+    /// <summary>Queues work without running it yet. The work never completes if the lane is discarded.</summary>
     public Task<T> Start<T>(Func<Task<T>> work) => StartedWork.On(this, work);
 
     internal void Post(Action<object?> action, object? state) =>
@@ -56,7 +56,7 @@ public sealed class NodeScheduler : TaskScheduler
         _owner.Withdraw(this);
     }
 
-    /// <summary>Whether anything has run here since this was asked last.</summary>
+    /// <summary>Whether any task has run on this lane since the previous call.</summary>
     internal bool TakeHasRun()
     {
         bool hasRun = _hasRun;

@@ -27,7 +27,7 @@ public abstract partial class ShellContract
     [Fact]
     public async Task Commands_succeed_while_a_minority_is_killed_and_after_it_returns()
     {
-        if (Host.Faults is null) return; // Such a host's answer is tested below.
+        if (Host.Faults is null) return; // Hosts without fault control are tested below.
         string[] keys = await KeyPerGroupAsync();
         string[] nodes = await NodesAsync();
         string[] minority = nodes[..((nodes.Length - 1) / 2)];
@@ -46,7 +46,7 @@ public abstract partial class ShellContract
     [Fact]
     public async Task Commands_succeed_while_a_minority_is_isolated_and_after_healing()
     {
-        if (Host.Faults is null) return; // Such a host's answer is tested below.
+        if (Host.Faults is null) return; // Hosts without fault control are tested below.
         string[] keys = await KeyPerGroupAsync();
         string[] nodes = await NodesAsync();
         string[] minority = nodes[^((nodes.Length - 1) / 2)..];

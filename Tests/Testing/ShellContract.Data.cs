@@ -29,7 +29,7 @@ public abstract partial class ShellContract
     }
 
     [Fact]
-    public async Task Raw_writes_the_bytes_alone()
+    public async Task Raw_prints_only_the_bytes_of_the_value()
     {
         (byte[] output, int exitCode) = await RunBytesAsync(@"put k '\'\x00\xff\n
 get k --raw
@@ -117,7 +117,7 @@ get missing --raw"u8.ToArray());
     }
 
     [Fact]
-    public async Task What_is_printed_can_be_typed_back()
+    public async Task Printed_output_can_be_typed_back_as_input()
     {
         const int Seed = 20261121;
         var random = new Random(Seed);
@@ -135,7 +135,7 @@ get missing --raw"u8.ToArray());
             Assert.True(expected == output && exitCode == 0, $"seed {Seed}, round {round}: {output}");
         }
 
-        // In double quotes, as help tells people to.
+        // Puts printed text in double quotes, as the shell's help tells users to do.
         static string Typed(string printed) => $"\"{printed.Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
 

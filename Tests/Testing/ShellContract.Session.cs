@@ -101,7 +101,7 @@ public abstract partial class ShellContract : ShellTests
     }
 
     [Fact]
-    public async Task Errors_stand_in_order_and_name_line_and_column()
+    public async Task Errors_are_printed_in_order_and_name_line_and_column()
     {
         (string output, int exitCode) =
             await RunAsync("put k v", "# a comment", "", "get é 'v", "get k", "put k", "get k");
@@ -125,7 +125,7 @@ public abstract partial class ShellContract : ShellTests
             "#");
 
     [Fact]
-    public Task Pieces_of_a_word_join() => ExpectAsync(
+    public Task Adjacent_pieces_form_one_word() => ExpectAsync(
         [@"put k a'\n'""\n""b", "get k", @"put k 'it'\''s'", "get k", @"put k ""say \""hi\""""", "get k"],
         "OK", @"a\\n\nb", "OK", "it's", "OK", "say \"hi\"");
 

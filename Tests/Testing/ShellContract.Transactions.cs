@@ -87,7 +87,7 @@ public abstract partial class ShellContract
         "OK", "OK", "OK", "OK", "a\\xff\t1", "a\\xff\\xff\t2", "(2 rows)", "a\\xff\\xff\t2", "a\\xff\t1", "a\\xfe\t3",
             "(3 rows)", "a\\xfe\t3", "(1 rows)", "(0 rows)");
 
-    /// <summary>The version that <c>stat</c> prints of a key without a time to live.</summary>
+    /// <summary>The version that <c>stat</c> prints for a key without a time to live.</summary>
     private async Task<long> VersionAsync(string key, int bytes)
     {
         string line = Assert.Single(await LinesAsync($"stat {key}"));

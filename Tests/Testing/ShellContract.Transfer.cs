@@ -145,7 +145,7 @@ public abstract partial class ShellContract
     }
 
     [Fact]
-    public async Task A_directory_is_no_file()
+    public async Task Import_and_export_refuse_a_directory()
     {
         await ExpectErrorAsync("FileFailed", $"import {Folder}");
         await ExpectErrorAsync("FileFailed", $"export {Folder}");

@@ -29,7 +29,7 @@ public abstract partial class ShellContract
     }
 
     [Fact]
-    public async Task A_watch_that_is_stopped_is_no_failure()
+    public async Task Stopping_a_watch_is_not_a_failure()
     {
         var output = new Pipe();
         using var lines = new StreamReader(output.Reader.AsStream());

@@ -78,7 +78,7 @@ public abstract class ShellControllerContract : ShellTests
     }
 
     [Fact]
-    public async Task A_node_joins_takes_replicas_is_emptied_and_goes()
+    public async Task A_node_joins_takes_replicas_is_drained_and_is_removed()
     {
         if (Host.Nodes is null)
         {
@@ -159,7 +159,7 @@ public abstract class ShellSplitContract : ShellTests
 public abstract class ShellMergeContract : ShellTests
 {
     [Fact]
-    public async Task A_merge_names_its_neighbour_or_why_there_is_none()
+    public async Task Merging_the_last_group_or_an_unknown_group_is_refused()
     {
         string last = (await LinesAsync("groups"))[^1].Split(' ')[1];
         await ExpectErrorAsync("NoNeighbour", $"merge {last}");
@@ -194,7 +194,7 @@ public abstract class ShellMergeContract : ShellTests
     }
 
     [Fact]
-    public async Task What_the_groups_held_is_found_as_before()
+    public async Task Scans_find_all_rows_after_each_merge()
     {
         string[] printed = await KeyPerGroupAsync();
         await ExpectAsync([.. printed.Select(key => $"put '{key}' v")], [.. printed.Select(_ => "OK")]);

@@ -5,14 +5,14 @@ namespace Orleans.Raft.Testing;
 
 /// <summary>
 /// Tests the shell's errors when calls take too long, on a host whose calls end after a second or two. Commands that
-/// are to succeed are repeated until they do.
+/// are expected to succeed are repeated until they do.
 /// </summary>
 public abstract class ShellDeadlineContract : ShellTests
 {
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(3);
 
     [Fact]
-    public async Task Commands_fail_by_their_deadline_while_no_majority_lives()
+    public async Task Commands_fail_by_their_deadline_while_no_majority_is_up()
     {
         string[] nodes = await NodesAsync();
         string[] majority = nodes[..((nodes.Length / 2) + 1)];

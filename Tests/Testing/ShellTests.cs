@@ -7,7 +7,7 @@ using Xunit;
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// Tests of the shell on a host: derive one of the contracts and supply a host, and all its tests run on it.
+/// The base class of shell tests. To run a contract's tests on a host, derive from the contract and supply the host.
 /// </summary>
 public abstract class ShellTests : IAsyncLifetime
 {
@@ -30,7 +30,7 @@ public abstract class ShellTests : IAsyncLifetime
         await StopHostAsync();
     }
 
-    /// <summary>A host whose store is empty, of three nodes or more, all up.</summary>
+    /// <summary>Starts a host with an empty store and at least three nodes, all of them up.</summary>
     protected abstract Task<ShellHost> StartHostAsync();
 
     protected abstract Task StopHostAsync();

@@ -1,7 +1,9 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>A file's bytes, by sector, as the system sees them and as they are on the platter. Missing sectors are
-/// zero.</summary>
+/// <summary>
+/// A file's bytes by sector, in two versions: the cached version that reads return, and the durable version. Missing
+/// sectors read as zeros.
+/// </summary>
 internal sealed class SimulatedContent
 {
     public const int SectorBytes = 512;
@@ -53,7 +55,7 @@ internal sealed class SimulatedContent
         _durableLength = Length;
     }
 
-    /// <summary>The machine dies.</summary>
+    /// <summary>Simulates a machine crash, which loses some or all unflushed sectors.</summary>
     public void Crash(CrashLoss loss, Random random)
     {
         if (!IsDirty) return;
@@ -93,7 +95,7 @@ internal sealed class SimulatedContent
         return clone;
     }
 
-    /// <summary>Changes bits on the platter and in the cache.</summary>
+    /// <summary>Flips bits in both the durable and the cached version.</summary>
     public void Rot(long offset, byte mask)
     {
         long sector = offset / SectorBytes;
@@ -104,7 +106,7 @@ internal sealed class SimulatedContent
         if (durable != current) durable[within] ^= mask;
     }
 
-    // A clean sector's array is shared with the platter's.
+    // A clean sector shares its array with the durable version, so the first write must copy it.
     private byte[] Writable(long sector)
     {
         if (_dirty.Add(sector))

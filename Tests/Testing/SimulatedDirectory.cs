@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// The names of a simulated disk, as the system sees them and as they are on the platter. A change is one step (a
-/// rename never loses its file), but unflushed ones may survive a crash in any selection.
+/// The directory entries of a simulated disk, in two versions: cached and durable. Each change is atomic (a rename
+/// never loses its file), but any subset of the unflushed changes may survive a crash.
 /// </summary>
 internal sealed class SimulatedDirectory
 {
@@ -15,12 +15,12 @@ internal sealed class SimulatedDirectory
     /// <summary>The paths of all files.</summary>
     public IEnumerable<string> Files => _current.Where(name => name.Value is not null).Select(name => name.Key);
 
-    /// <summary>The names of files on the platter, in order.</summary>
+    /// <summary>The files whose directory entries are durable, sorted by path.</summary>
     public IEnumerable<KeyValuePair<string, SimulatedContent>> DurableFiles => _durable
         .Where(name => name.Value is not null)
         .Select(name => KeyValuePair.Create(name.Key, name.Value!));
 
-    /// <summary>The file there; null if there is none.</summary>
+    /// <summary>The file at the given path; null if there is none.</summary>
     public SimulatedContent? Find(string path) => _current.GetValueOrDefault(path);
 
     /// <summary>Whether a file or directory exists. The root always exists.</summary>
@@ -48,7 +48,7 @@ internal sealed class SimulatedDirectory
         _unflushed.RemoveAll(change => change.Directory == directory);
     }
 
-    /// <summary>The machine dies.</summary>
+    /// <summary>Simulates a machine crash, which loses some or all unflushed changes.</summary>
     public void Crash(CrashLoss loss, Random random)
     {
         SimulatedContent[] contents =

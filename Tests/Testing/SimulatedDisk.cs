@@ -4,10 +4,11 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// A disk in memory that keeps apart what was flushed and what was not, for files and for names. Without
-/// <see cref="Latency"/> every operation completes at once. It outlives the storages that use it, as a real one does.
+/// A disk in memory that tracks flushed and unflushed changes separately, for both file contents and directory entries.
+/// Without <see cref="Latency"/> every operation completes at once. It outlives the storages that use it, as a real one
+/// does.
 /// </summary>
-/// <param name="seed">Decides what random crashes keep.</param>
+/// <param name="seed">Determines which unflushed data survives a crash with random loss.</param>
 public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
 {
     private readonly Lock _lock = new();
@@ -26,7 +27,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     /// <summary>How many operations changed something or made it durable.</summary>
     public long Operations { get; private set; }
 
-    /// <summary>How many of them were flushes of files.</summary>
+    /// <summary>The number of file flushes.</summary>
     public long Flushes { get; private set; }
 
     /// <summary>How many writes found no room.</summary>
@@ -165,15 +166,15 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         hang?.SetResult();
     }
 
-    /// <summary>Flips bits that were long durable.</summary>
+    /// <summary>Flips bits in data that is already durable.</summary>
     public void Rot(string path, long offset, byte mask = 1)
     {
         lock (_lock) Existing(path).Rot(offset, mask);
     }
 
     /// <summary>
-    /// Flips a bit in a durable batch of the live log that is not its last one, so that no crash explains it: a restart
-    /// must notice. Null, and nothing changes, if there is no such batch.
+    /// Flips a bit in a durable batch of the live log. The last batch is never chosen, so the damage cannot pass for a
+    /// torn write and a restart must detect it. Returns null and changes nothing if there is no such batch.
     /// </summary>
     /// <returns>Where the bit is.</returns>
     public (string Path, long Offset)? RotDurable(Random random)
@@ -200,7 +201,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
 
     Task<INodeStorage> ISimulatedMedium.OpenAsync(StorageContext context) => NodeStorage.OpenOwnedAsync(this, context);
 
-    /// <summary>A file's bytes as the system sees them.</summary>
+    /// <summary>A file's bytes, including unflushed writes.</summary>
     public byte[] ReadAll(string path)
     {
         lock (_lock)
@@ -212,7 +213,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         }
     }
 
-    /// <summary>Puts a file there, durably, as somebody with a file manager would.</summary>
+    /// <summary>Writes a whole file durably, as if a user had copied it onto the disk.</summary>
     public void WriteAll(string path, ReadOnlySpan<byte> bytes)
     {
         lock (_lock)
@@ -235,7 +236,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         }
     }
 
-    /// <summary>A disk with the same durable and undurable content, and no faults.</summary>
+    /// <summary>A disk with the same flushed and unflushed content, and no faults.</summary>
     public SimulatedDisk Clone(int cloneSeed = 0)
     {
         var clone = new SimulatedDisk(cloneSeed);
@@ -399,7 +400,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         {
             lock (disk._lock)
             {
-                // After a crash somebody else may hold it.
+                // After a crash, another process may hold the lock.
                 if (!_released && disk._life == life) disk._locks.Remove(path);
                 _released = true;
             }

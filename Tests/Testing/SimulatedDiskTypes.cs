@@ -20,7 +20,7 @@ public readonly record struct DiskOperation(DiskOperationKind Kind, string Path,
 /// <summary>How much unflushed data a crash loses.</summary>
 public enum CrashLoss
 {
-    /// <summary>The machine dies, and all of it is lost.</summary>
+    /// <summary>The machine dies, and all unflushed data is lost.</summary>
     Everything,
 
     /// <summary>

@@ -28,6 +28,12 @@ internal sealed class SimulatedFile(SimulatedDisk disk, string path, SimulatedCo
         return await FlushNowAsync();
     });
 
+    /// <summary>
+    /// Simulates allocation with an empty write at offset <paramref name="length"/>. That write extends the file and
+    /// uses up disk space but stores no sectors, so the new part reads as zeros. Like any write, it can be slow or fail
+    /// (for example on a full disk), and the new length may be lost in a crash until it is flushed. Never returns
+    /// false.
+    /// </summary>
     public ValueTask<bool> TryAllocateAsync(long length) => InOrder(() => WriteNowAsync(length, default));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

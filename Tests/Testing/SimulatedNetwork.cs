@@ -24,8 +24,8 @@ public sealed record NetworkFaults
 }
 
 /// <summary>
-/// Carries frames between simulated nodes in virtual time; what it does is drawn from a seed. A frame under way
-/// outlives its sender, and may reach a later life of its receiver.
+/// Carries frames between simulated nodes in virtual time, with delays and faults determined by a seed. A frame in
+/// transit survives a crash of its sender, and may arrive after its receiver has restarted.
 /// </summary>
 public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
 {
@@ -69,7 +69,9 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
     /// <summary>Called before a frame is sent. The frame is lost if this returns false.</summary>
     public Func<NodeName, NodeName, ReadOnlyMemory<byte>, bool>? Filter { get; set; }
 
-    /// <summary>The network as one life of a node sees it, until that is detached.</summary>
+    /// <summary>
+    /// Connects one process of a node to the network. The connection works until the process is detached.
+    /// </summary>
     public INetwork For(NodeName node) => _links[node] = new Link(this, node);
 
     /// <param name="scheduler">Where <paramref name="receive"/> is called.</param>
@@ -84,7 +86,9 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
     }
 
     /// <summary>Keeps a node's first process connected while a second one starts.</summary>
-    /// <param name="following">Frames of these nodes go to the first until <see cref="Guide"/>.</param>
+    /// <param name="following">
+    /// These nodes keep sending to the first process until <see cref="Guide"/> is called.
+    /// </param>
     /// <param name="isParted">
     /// Whether those nodes hear only the first process until then, and all other nodes only the second.
     /// </param>
@@ -96,7 +100,9 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
         _earlier[node] = new Earlier(receiver, link, following, isParted);
     }
 
-    /// <summary>All nodes send to the second of two processes of a node, and hear both.</summary>
+    /// <summary>
+    /// Directs all nodes' frames to a node's second process. All nodes then receive frames from both of its processes.
+    /// </summary>
     public void Guide(NodeName node)
     {
         if (_earlier.TryGetValue(node, out Earlier? earlier))
@@ -141,7 +147,7 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
         }
     }
 
-    /// <summary>Frames of one direction take that much longer from now on.</summary>
+    /// <summary>Adds a delay in the given range to all later frames in one direction.</summary>
     public void Slow(NodeName from, NodeName to, TimeSpan least, TimeSpan most) => _slow[(from, to)] = (least, most);
 
     public void Unslow(NodeName from, NodeName to) => _slow.Remove((from, to));
@@ -221,7 +227,7 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
         public Queue<Frame> Waiting { get; } = new();
     }
 
-    /// <summary>The earlier of two processes of a node; without a receiver once it is dead.</summary>
+    /// <summary>The earlier of a node's two processes. Its receiver is null once the process has ended.</summary>
     private sealed record Earlier(
         Receiver? Receiver, Link? Link, HashSet<NodeName> Following, bool IsParted);
 

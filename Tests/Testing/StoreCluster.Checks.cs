@@ -25,14 +25,14 @@ public sealed partial class StoreCluster
     public Replica? YoungestReplicaOf(NodeName name, GroupId group) =>
         _lives.GetValueOrDefault(name)?.FindYoungest(group);
 
-    /// <summary>The earlier openings, still running, of nodes whose storage was opened twice.</summary>
+    /// <summary>For each node whose storage was opened twice, the earlier process, if it is still running.</summary>
     public IEnumerable<(NodeName Name, StoreNode Node)> Earlier =>
         _earlier.Select(pair => (pair.Key, pair.Value.Node!));
 
-    /// <summary>The replicas open on the earlier of two openings of the node's storage.</summary>
+    /// <summary>The open replicas in the earlier of the node's two processes.</summary>
     public IEnumerable<Replica> EarlierReplicasOf(NodeName name) => _earlier[name].YoungestReplicas;
 
-    /// <summary>Like <see cref="YoungestReplicaOf"/>, for the earlier of two openings of the node's storage.</summary>
+    /// <summary>Like <see cref="YoungestReplicaOf"/>, for the earlier of the node's two processes.</summary>
     public Replica? EarlierReplicaOf(NodeName name, GroupId group) =>
         _earlier.GetValueOrDefault(name)?.FindYoungest(group);
 }

@@ -21,17 +21,20 @@ public sealed partial class StoreCluster
     private IEnumerable<NodeLife> LivesOf(NodeName name) =>
         new[] { _lives.GetValueOrDefault(name), _earlier.GetValueOrDefault(name) }.OfType<NodeLife>();
 
-    /// <summary>The earlier of two openings of a node's storage, while its process lives; null if there is
-    /// none.</summary>
+    /// <summary>
+    /// The earlier of two processes that have opened a node's storage; null if no such process is running.
+    /// </summary>
     public StoreNode? EarlierOf(NodeName name) => _earlier.GetValueOrDefault(name)?.Node;
 
     /// <summary>
-    /// Opens a node's storage again in a second process with its own clock, as happens when the node is taken for dead.
+    /// Opens a node's storage again in a second process with its own clock, as happens when the node is presumed dead.
     /// The first process runs on, paused or not, until <see cref="StopEarlier"/>; only fencing stops its work. Lookups
     /// by name now find the second process, but half of the clients' calls reach the first. Only for databases, since a
     /// disk is locked.
     /// </summary>
-    /// <param name="following">Nodes whose frames go to the first until <see cref="SimulatedNetwork.Guide"/>.</param>
+    /// <param name="following">
+    /// Nodes that keep sending to the first process until <see cref="SimulatedNetwork.Guide"/> is called.
+    /// </param>
     /// <param name="isParted">
     /// Whether those nodes hear only the first process until then, and all other nodes only the second.
     /// </param>
@@ -39,7 +42,7 @@ public sealed partial class StoreCluster
     {
         NodeLife life = _lives[name];
         if (life.Node is null || !_earlier.TryAdd(name, life))
-            throw new InvalidOperationException($"{name} is not up, or two openings of its storage live.");
+            throw new InvalidOperationException($"{name} is not up, or its storage is already open twice.");
         _lives.Remove(name);
         Nodes.Remove(name);
         _up = null;
@@ -48,7 +51,7 @@ public sealed partial class StoreCluster
         StartNode(name);
     }
 
-    /// <summary>Ends the process of the earlier of two openings; does nothing if there is none.</summary>
+    /// <summary>Ends the earlier of a node's two processes; does nothing if there is none.</summary>
     public void StopEarlier(NodeName name)
     {
         if (!_earlier.Remove(name, out NodeLife? life)) return;
@@ -57,8 +60,8 @@ public sealed partial class StoreCluster
     }
 
     /// <summary>
-    /// Stops a node's process, as SIGSTOP does: nothing of it runs, its timers do not fire, frames, requests and
-    /// completions of its disk wait. Its clock goes on. Does nothing if it is down.
+    /// Pauses a node's process, as SIGSTOP does. Its tasks do not run and its timers do not fire. Frames, requests and
+    /// disk completions wait. Its clock keeps running. Does nothing if the node is down.
     /// </summary>
     public void Pause(NodeName name)
     {
@@ -101,7 +104,7 @@ public sealed partial class StoreCluster
         });
     }
 
-    /// <summary>A node that is down gets an empty disk in place of its own.</summary>
+    /// <summary>Replaces the disk of a node that is down with an empty disk.</summary>
     public void LoseDisk(NodeName name) => MakeMedium(name);
 
     /// <summary>A node's disk or database.</summary>

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Testing;
 
-/// <content>Changing who belongs to a group, and to the cluster.</content>
+/// <content>Changes the membership of groups and of the cluster.</content>
 public sealed partial class StoreCluster
 {
     private readonly List<NodeName> _joined = [];
@@ -28,7 +28,7 @@ public sealed partial class StoreCluster
         StartNode(name);
     }
 
-    /// <summary>A node that is down gets an empty disk and will join as a new one under its name.</summary>
+    /// <summary>Gives an empty disk to a node that is down. It will join as a new node under its old name.</summary>
     public void ReplaceNode(NodeName name)
     {
         StopEarlier(name);
@@ -36,7 +36,7 @@ public sealed partial class StoreCluster
         _replaced.Add(name);
     }
 
-    /// <summary>A node that is down never comes back, nor does its disk.</summary>
+    /// <summary>Permanently discards a node that is down, together with its disk.</summary>
     public void ForgetNode(NodeName name)
     {
         if (_lives.ContainsKey(name)) throw new InvalidOperationException($"{name} is up.");
@@ -96,8 +96,9 @@ public sealed partial class StoreCluster
         return added.Id;
     }
 
-    /// <summary>Moves a replica: a learner on the one node catches up and takes the place of the voter on the
-    /// other.</summary>
+    /// <summary>
+    /// Moves a replica: a learner on the target node catches up and replaces the voter on the source node.
+    /// </summary>
     public ReplicaId MoveReplica(GroupId group, NodeName from, NodeName to)
     {
         ReplicaId removed = FindDescriptor(group)!.Replicas.First(replica => replica.Node == from).Id;

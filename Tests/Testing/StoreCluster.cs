@@ -219,7 +219,7 @@ public sealed partial class StoreCluster : IStoreConnection
 
     /// <summary>
     /// Makes one attempt, like a real connection, over a network that may lose the request or the reply. All callers
-    /// share one guess at who leads; a client of <see cref="CreateClient"/> has its own.
+    /// share one cache of presumed leaders; a client of <see cref="CreateClient"/> has its own.
     /// </summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) => ExecuteAsync(_routes!, group, request);
 
@@ -274,7 +274,7 @@ public sealed partial class StoreCluster : IStoreConnection
         bool toEarlier = _earlier.TryGetValue(node, out NodeLife? life) && _random.Next(2) == 0;
         if (!toEarlier) life = _lives.GetValueOrDefault(node);
         if (life?.Node?.Find(group) is not { } replica) return GroupReply.Of(GroupReplyStatus.Unavailable);
-        // A paused node takes the request when it goes on, and not before.
+        // A paused node handles the request only after it resumes.
         Task<GroupReply> execution = life.Lane.IsPaused
             ? life.Lane.Start(() => replica.ExecuteAsync(request))
             : replica.ExecuteAsync(request);
@@ -349,7 +349,8 @@ public sealed partial class StoreCluster : IStoreConnection
 }
 
 /// <summary>
-/// Work that runs on a simulated cluster. Unlike a task, it shows its end in the same step in which it ends.
+/// Work that runs on a simulated cluster. Unlike a task, it reports completion in the same scheduler step in which the
+/// work ends.
 /// </summary>
 public sealed class Running<T>
 {
@@ -366,7 +367,7 @@ public sealed class Running<T>
         get
         {
             if (Failure is { } failure) System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(failure);
-            return HasEnded ? _result! : throw new InvalidOperationException("It has not ended.");
+            return HasEnded ? _result! : throw new InvalidOperationException("The work has not ended.");
         }
     }
 

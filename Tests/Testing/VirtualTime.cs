@@ -175,7 +175,7 @@ public sealed class VirtualTime(DeterministicScheduler? scheduler = null) : Time
     }
 }
 
-/// <summary>Something that is to happen at a moment of virtual time.</summary>
+/// <summary>An event scheduled for a moment of virtual time.</summary>
 internal abstract class VirtualEvent
 {
     /// <summary>Grows each time the event is scheduled. Queue entries with an older version are ignored.</summary>

@@ -10,7 +10,7 @@ public sealed record CoreThroughputResult(long Entries, TimeSpan Elapsed, long A
 {
     public double EntriesPerSecond => Entries / Elapsed.TotalSeconds;
 
-    /// <summary>Allocated per entry beyond its payload, over all replicas.</summary>
+    /// <summary>The bytes that all replicas together allocated per entry, excluding the payload.</summary>
     public double BytesPerEntry => (double)AllocatedBytes / Entries;
 }
 
@@ -93,7 +93,8 @@ public sealed class CoreThroughput
         return (long)(leader.CommitIndex.Value - start);
     }
 
-    // A figure counts only if the work was done: one more heartbeat tells the followers the last commit index.
+    // Checks that all replicas applied the entries, since the measurement is valid only then. One more heartbeat is
+    // needed to tell the followers the last commit index.
     private void RequireAppliedEverywhere(LogIndex index)
     {
         _now += TimeSpan.FromMilliseconds(100);

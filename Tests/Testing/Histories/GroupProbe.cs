@@ -5,7 +5,7 @@ using Operation = Orleans.Raft.Linearizability.Operation;
 
 namespace Orleans.Raft.Histories;
 
-/// <summary>Writes, or reads, one key of a group again and again, and remembers what it was told and when.</summary>
+/// <summary>Repeatedly writes or reads one key of a group, and records each answer and its time.</summary>
 /// <param name="store">A client of its own, so that the probe does not wait behind other calls.</param>
 /// <param name="client">Its number in the history.</param>
 public sealed class GroupProbe(IKeyValueStore store, History history, int client, string key, bool writes)
@@ -43,7 +43,7 @@ public sealed class GroupProbe(IKeyValueStore store, History history, int client
     }
 
     /// <summary>Calls once.</summary>
-    /// <returns>Why it was not answered; null if it was.</returns>
+    /// <returns>The reason why the call was not answered; null if it was answered.</returns>
     public async Task<string?> CallAsync()
     {
         Operation operation = writes

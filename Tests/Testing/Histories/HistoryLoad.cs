@@ -6,13 +6,14 @@ using OperationKind = Orleans.Raft.Linearizability.OperationKind;
 
 namespace Orleans.Raft.Histories;
 
-/// <summary>Clients that use a store and record what they are told. The store must hold none of the keys yet.</summary>
+/// <summary>Clients that use a store and record the answers. The store must hold none of the keys yet.</summary>
 /// <remarks>It stays on the caller's scheduler. On a single thread every run is the same; on the thread pool the
 /// clients run in parallel.</remarks>
 public sealed class HistoryLoad
 {
     /// <summary>
-    /// A fault follows each wait for answers. The clients keep full speed for this many further answers.
+    /// Tests inject a fault right after waiting for answers. The clients therefore stay at full speed for this many
+    /// further answers before they slow down.
     /// </summary>
     private const int AnswersAfterWait = 150;
 
@@ -189,5 +190,5 @@ public sealed class HistoryLoad
     }
 }
 
-/// <summary>No order of the operations explains what the clients were told.</summary>
+/// <summary>No order of the operations explains the answers that the clients received.</summary>
 public sealed class LinearizabilityException(string message) : Exception(message);

@@ -12,7 +12,7 @@ internal sealed class ListWorkload(WorkloadKeys keys, RowRecorder rows)
 {
     private const int ListsInUse = 8;
 
-    /// <summary>After so many calls a new list replaces the oldest, so lists stay short.</summary>
+    /// <summary>After this many calls a new list replaces the oldest, so lists stay short.</summary>
     private const int CallsPerList = 25;
 
     private readonly ConcurrentQueue<ListTransaction> _history = new();

@@ -5,7 +5,7 @@ using OperationKind = Orleans.Raft.Linearizability.OperationKind;
 
 namespace Orleans.Raft.Histories;
 
-/// <summary>Recorded operations as calls to a store.</summary>
+/// <summary>Executes the operations of a history as calls to a store.</summary>
 public static class StoreOperations
 {
     /// <summary>Calls the store; throws what the call throws.</summary>

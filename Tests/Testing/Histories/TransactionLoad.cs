@@ -5,8 +5,9 @@ using Orleans.Raft.Linearizability;
 namespace Orleans.Raft.Histories;
 
 /// <summary>
-/// Uses transactions, batches, versions, times to live and a watch on any store, and checks all answers. The store
-/// must hold none of its keys yet. Any thread may call it. It stays on the caller's scheduler, so a simulation repeats.
+/// Uses transactions, batches, versions, times to live and a watch on any store, and checks all answers. The store must
+/// hold none of its keys yet. Any thread may call it. It stays on the caller's scheduler, so simulations stay
+/// deterministic.
 /// </summary>
 public sealed class TransactionLoad
 {
@@ -17,7 +18,7 @@ public sealed class TransactionLoad
     private readonly ListWorkload _lists;
     private readonly AccountWorkload _transfers;
 
-    // Batches have accounts of their own, because they would repair a sum that a transfer broke.
+    // Batches use separate accounts. A batch overwrites all balances, which would hide a wrong sum left by a transfer.
     private readonly AccountWorkload _batches;
     private readonly ExpiryWorkload _expiry;
     private readonly WatchRecorder _watch;
@@ -66,7 +67,7 @@ public sealed class TransactionLoad
     }
 
     /// <summary>Runs the watch. It must go on until <see cref="FindAnomalyAsync"/> has ended.</summary>
-    /// <param name="store">Returns a living client.</param>
+    /// <param name="store">Returns a client that is currently alive.</param>
     public Task WatchAsync(Func<IKeyValueStore> store, CancellationToken stop) => _watch.RunAsync(store, stop);
 
     /// <summary>Reads everything once more and checks the history. All calls and faults must have ended.</summary>

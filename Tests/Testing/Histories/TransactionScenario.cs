@@ -17,7 +17,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
-    /// <summary>The callers leave the processors to a node that is starting.</summary>
+    /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
 
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);

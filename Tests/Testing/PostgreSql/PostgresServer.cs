@@ -12,7 +12,7 @@ public enum PostgresStop
     /// <summary>Open transactions are rolled back, connections closed.</summary>
     Fast,
 
-    /// <summary>As by a crash: it recovers when it starts again.</summary>
+    /// <summary>The server stops as in a crash, and runs recovery at its next start.</summary>
     Immediate,
 }
 
@@ -56,7 +56,7 @@ public sealed class PostgresServer : IAsyncDisposable
         return reason.Length == 0;
     }
 
-    /// <summary>Whether one of PostgreSQL's programs is there, beside the server's own.</summary>
+    /// <summary>Whether the given PostgreSQL program is installed next to the server's executable.</summary>
     public static bool Has(string program) =>
         PostgresBinaries.Folder is { } folder && File.Exists(Path.Combine(folder, program));
 
@@ -133,7 +133,7 @@ public sealed class PostgresServer : IAsyncDisposable
             .. _settings.SelectMany(setting => (string[])["-c", setting]),
         ];
         ProcessStartInfo start = PostgresBinaries.Command("postgres", arguments);
-        // The entrance and setpriv (if any) and the server's own command line become the shell's parameters.
+        // The shell's parameters are the host's command prefix and setpriv (if any), then the server's command line.
         var keeper = new ProcessStartInfo("sh", ["-c", Keeper, .. _entrance, start.FileName, .. start.ArgumentList])
         {
             RedirectStandardInput = true, WorkingDirectory = "/",

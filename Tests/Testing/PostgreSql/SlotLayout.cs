@@ -5,7 +5,7 @@ namespace Orleans.Raft.PostgreSql;
 
 /// <summary>
 /// The databases of silos that share slots: one for membership and the slot table, and one per slot, plus the file that
-/// names those. All start empty; <c>init-database</c> creates the tables.
+/// lists the slots' databases. All start empty; <c>init-database</c> creates the tables.
 /// </summary>
 public sealed partial class SlotLayout
 {
@@ -20,10 +20,10 @@ public sealed partial class SlotLayout
         File = file;
     }
 
-    /// <summary>How silos connect to the database through which they find each other.</summary>
+    /// <summary>The connection string of the membership database.</summary>
     public string Database { get; }
 
-    /// <summary>Names the slots: <c>slot-1</c> and so on.</summary>
+    /// <summary>The file that lists the slots: <c>slot-1</c> and so on.</summary>
     public string File { get; }
 
     /// <summary>The silos' command-line arguments.</summary>

@@ -29,7 +29,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
         IReplicaStorage newer = Completed(opening);
         Assert.True(newer.IsCurrent);
         Same.Entries(Entries(1, 3), newer.Recovered.State.Entries.Span);
-        Assert.Equal(0ul, older.Observer.Durable); // It may acknowledge nothing any more.
+        Assert.Equal(0ul, older.Observer.Durable); // A fenced handle must not acknowledge anything.
         _machine.Reopen();
         Same.Entries(Entries(1, 3), _machine.OpenReplica(G1).State.Entries.Span);
     }
@@ -105,7 +105,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public async Task A_received_snapshot_stays_readable_beside_an_own_one_of_the_same_entry(
+    public async Task A_received_snapshot_stays_readable_beside_a_local_snapshot_of_the_same_entry(
         bool isOwnFirst, bool inOneFlush)
     {
         _machine.Open();
@@ -126,7 +126,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
         await recording!.WaitAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(replica.Number, replica.Observer.Durable);
 
-        _machine.Reopen(CrashLoss.Nothing); // What was removed stays removed.
+        _machine.Reopen(CrashLoss.Nothing); // This kind of crash does not undo file deletions.
         replica = _machine.OpenReplica(G1);
         Assert.Equal(received, replica.Storage.Recovered.Snapshot);
         Assert.True(replica.State.Entries.IsEmpty);

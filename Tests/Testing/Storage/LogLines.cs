@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>Keeps what is logged, level and text.</summary>
+/// <summary>Records the level and text of each log message.</summary>
 public sealed class LogLines : ILogger
 {
     public List<string> Lines { get; } = [];

@@ -19,7 +19,7 @@ public enum DatabaseQuestion
 /// <summary>The moment at which a request fails.</summary>
 public enum FailureMoment
 {
-    /// <summary>It has no effect.</summary>
+    /// <summary>The request fails without taking effect.</summary>
     BeforeIt,
 
     /// <summary>The request took effect, but its answer is lost.</summary>
@@ -306,7 +306,9 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
         lock (_lock) return !IsDown && connection.Life == _life && connection.Number > _cutUpTo;
     }
 
-    /// <param name="connection">The life of the database that was connected to, and a number.</param>
+    /// <param name="connection">
+    /// The database's wipe count when the connection was made, and the connection's number.
+    /// </param>
     internal Task<T> StartAsync<T>((short Life, long Number) connection, DatabaseQuestion question, Func<T> apply) =>
         scheduler is null
             ? AnswerAsync(connection, question, apply)

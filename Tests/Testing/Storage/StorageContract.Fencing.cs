@@ -5,7 +5,7 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>An older handle can do nothing any more.</summary>
+/// <summary>Tests that opening a replica again makes its older handle unusable.</summary>
 public abstract partial class StorageContract
 {
     [Fact]
@@ -20,7 +20,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void What_a_fenced_handle_submits_never_reaches_the_disk()
+    public void Writes_submitted_by_a_fenced_handle_never_reach_the_disk()
     {
         _machine.Open();
         MachineReplica older = _machine.OpenReplica(G1);
@@ -51,7 +51,7 @@ public abstract partial class StorageContract
         _machine.Run(() => writer.DisposeAsync().AsTask());
         _machine.Settle();
         Assert.Equal(1, _machine.SnapshotsKept);
-        newer.RecordSnapshot(file); // It was finished in time, so it is there.
+        newer.RecordSnapshot(file); // The snapshot was finished before the fencing, so it still exists.
     }
 
     [Fact]

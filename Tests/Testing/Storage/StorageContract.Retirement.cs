@@ -108,7 +108,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_removed_replicas_snapshot_stays_while_it_is_read_and_the_next_replicas_one_stays_after_it()
+    public void A_removed_replicas_snapshot_stays_while_it_is_read_and_its_deletion_spares_the_next_replica()
     {
         MachineReplica replica = OpenFourthWithSnapshot();
         ISnapshotReader reader = null!;

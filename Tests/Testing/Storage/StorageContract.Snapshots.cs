@@ -47,7 +47,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_received_snapshot_replaces_the_whole_log_together_with_what_is_written_with_it()
+    public void A_received_snapshot_and_the_data_written_with_it_replace_the_whole_log()
     {
         _machine.Open();
         MachineReplica replica = _machine.OpenReplica(G1);

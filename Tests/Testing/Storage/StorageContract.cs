@@ -92,7 +92,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_write_that_leaves_a_gap_stops_that_replica_alone()
+    public void A_write_that_leaves_a_gap_stops_only_that_replica()
     {
         _machine.Open();
         MachineReplica broken = _machine.OpenReplica(G1);
@@ -136,7 +136,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_replica_whose_observer_throws_stops_alone()
+    public void An_observer_that_throws_stops_only_its_own_replica()
     {
         _machine.Open();
         MachineReplica first = _machine.OpenReplica(G1);
@@ -151,7 +151,7 @@ public abstract partial class StorageContract
 
         first.Write(Entries(2, 1));
         last.Write(Entries(2, 1));
-        // Opened again, it has all that is durable, and goes on.
+        // After reopening, the replica has all durable data and works again.
         broken = _machine.OpenReplica(G2);
         Same.Entries(Entries(1, 1), broken.State.Entries.Span);
         broken.Write(Entries(2, 1));

@@ -32,7 +32,7 @@ public sealed class StorageHistory(StorageMachine machine, int seed)
         for (int step = 0; step < steps; step++)
         {
             GroupId group = new((uint)_random.Next(1, 4));
-            // The third one is mostly idle.
+            // The third group is mostly idle.
             if (group == G3 && _random.Next(20) > 0) group = G1;
             switch (_random.Next(41))
             {
@@ -110,7 +110,7 @@ public sealed class StorageHistory(StorageMachine machine, int seed)
     {
         MachineReplica older = _replicas[group];
         _replicas[group] = _machine.OpenReplica(group, _ids[group]);
-        // The older handle's writes were all queued before, so all of them are there.
+        // All writes of the older handle were queued before the reopening, so all must be recovered.
         _models[group].Recovered(_replicas[group].State, older.Number, $"seed {seed} step {step} {group} reopened");
     }
 

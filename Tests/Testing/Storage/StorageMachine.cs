@@ -21,7 +21,7 @@ public abstract class StorageMachine(int? schedulerSeed = null)
     /// <summary>The number of flushes so far.</summary>
     public abstract long Flushes { get; }
 
-    /// <summary>How many snapshots take room, finished or not, needed or not.</summary>
+    /// <summary>The number of snapshots that occupy space, including unfinished and obsolete ones.</summary>
     public abstract int SnapshotsKept { get; }
 
     public abstract INodeStorage Open();
@@ -64,7 +64,7 @@ public abstract class StorageMachine(int? schedulerSeed = null)
     public void Retire(GroupId group, ulong id) =>
         Run(() => Storage.RetireReplicaAsync(group, new ReplicaId(id)).AsTask());
 
-    /// <summary>The machine loses power: the process ends, and with it what was not durable.</summary>
+    /// <summary>Simulates a power failure: the process ends, and data that was not durable is lost.</summary>
     public void PowerCrash(CrashLoss loss = CrashLoss.Everything)
     {
         LosePower(loss);
@@ -144,7 +144,7 @@ public sealed class MachineReplica(StorageMachine machine, IReplicaStorage stora
     public void Submit(LogEntry[]? entries = null, HardState? hardState = null, EntryId? snapshot = null) =>
         storage.Submit(new PersistRequest(++Number, hardState, snapshot, entries ?? []), Observer);
 
-    /// <summary>Writes, and requires that it was acknowledged; throws the failure that the observer was told.</summary>
+    /// <summary>Writes, and requires that it was acknowledged; throws any failure reported to the observer.</summary>
     public void Write(LogEntry[]? entries = null, HardState? hardState = null, EntryId? snapshot = null)
     {
         Submit(entries, hardState, snapshot);
