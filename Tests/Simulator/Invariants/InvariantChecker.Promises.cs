@@ -74,22 +74,22 @@ internal sealed partial class InvariantChecker
     /// <summary>Raft §5.2: one vote in a term.</summary>
     private void NoteVote(MessageAddress address, NodeName node, ReplicaRecord record, Term term, ReplicaId candidate)
     {
-        if (record.Votes.TryGetValue(term, out ReplicaId other) && other != candidate)
+        if (record.Promises.Votes.TryGetValue(term, out ReplicaId other) && other != candidate)
             violated($"{node} {address.Group} voted in {term} for {other} and for {candidate}");
-        record.Votes[term] = candidate;
-        if (term > record.PromisedTerm) record.PromisedTerm = term;
+        record.Promises.Votes[term] = candidate;
+        if (term > record.Promises.HighestTerm) record.Promises.HighestTerm = term;
     }
 
     private static void NoteAcknowledgement(
         ReplicaId by, Replica? replica, ReplicaRecord record, AppendEntriesReply reply)
     {
-        if (reply.Term > record.PromisedTerm) record.PromisedTerm = reply.Term;
-        bool isNewer = reply.Term > record.AcknowledgedIn
-            || (reply.Term == record.AcknowledgedIn && reply.MatchIndex > record.Acknowledged.Index);
+        if (reply.Term > record.Promises.HighestTerm) record.Promises.HighestTerm = reply.Term;
+        bool isNewer = reply.Term > record.Promises.AcknowledgedIn
+            || (reply.Term == record.Promises.AcknowledgedIn && reply.MatchIndex > record.Promises.Acknowledged.Index);
         if (!isNewer || replica is null || replica.Id != by
             || !replica.Core.Log.TryTermAt(reply.MatchIndex, out Term term)) return;
-        record.AcknowledgedIn = reply.Term;
-        record.Acknowledged = new EntryId(term, reply.MatchIndex);
+        record.Promises.AcknowledgedIn = reply.Term;
+        record.Promises.Acknowledged = new EntryId(term, reply.MatchIndex);
     }
 
     /// <summary>
@@ -99,19 +99,19 @@ internal sealed partial class InvariantChecker
     {
         RaftNode core = replica.Core;
         if (record.IsRetired) violated($"{node} {group.Group} {record.Id} is back, though it was gone for good");
-        if (core.Term < record.PromisedTerm)
+        if (core.Term < record.Promises.HighestTerm)
             violated($"{node} {group.Group} came back in {core.Term}, but had promised something in "
-                + $"{record.PromisedTerm}");
-        if (record.Votes.TryGetValue(core.Term, out ReplicaId vote) && core.VotedFor != vote)
+                + $"{record.Promises.HighestTerm}");
+        if (record.Promises.Votes.TryGetValue(core.Term, out ReplicaId vote) && core.VotedFor != vote)
             violated($"{node} {group.Group} came back with a vote for {core.VotedFor} in {core.Term}, but had voted for "
                 + $"{vote}");
-        EntryId acknowledged = record.Acknowledged;
-        bool mustHave = core.Term == record.AcknowledgedIn || IsCommitted(group, acknowledged);
+        EntryId acknowledged = record.Promises.Acknowledged;
+        bool mustHave = core.Term == record.Promises.AcknowledgedIn || IsCommitted(group, acknowledged);
         bool has = acknowledged.Index <= core.Log.Compacted.Index
             || (core.Log.TryTermAt(acknowledged.Index, out Term term) && term == acknowledged.Term);
         if (mustHave && !has)
             violated($"{node} {group.Group} came back with a log up to {core.LastEntry}, but had acknowledged "
-                + $"{acknowledged} in {record.AcknowledgedIn}");
+                + $"{acknowledged} in {record.Promises.AcknowledgedIn}");
         CheckDurable(group, record, node, core);
         record.Merges = MergeState.None;
         record.BeforeTakeOver = null;
@@ -124,15 +124,15 @@ internal sealed partial class InvariantChecker
         record.Commit = LogIndex.Zero;
         record.Applied = LogIndex.Zero;
         record.Role = Role.Follower;
-        record.Last = EntryId.Zero;
+        record.Log.Last = EntryId.Zero;
     }
 
     /// <summary>The entries that a replica last considered durable must still be there when it is reopened.</summary>
     private void CheckDurable(GroupRecord group, ReplicaRecord record, NodeName node, RaftNode core)
     {
-        LogIndex durable = record.Durable;
+        LogIndex durable = record.Log.Durable;
         if (record.Life is null || durable <= core.Log.Compacted.Index) return;
-        Term before = record.Log[(int)durable.Value];
+        Term before = record.Log.Terms[(int)durable.Value];
         if (!core.Log.TryTermAt(durable, out Term now) || now != before)
             violated($"{node} {group.Group} came back with a log up to {core.LastEntry}, but had taken "
                 + $"{new EntryId(before, durable)} for durable");
@@ -156,8 +156,8 @@ internal sealed partial class InvariantChecker
 
         bool IsHeldBy(Member member) => group.Find(member) is { } record && HasOnDisk(record);
 
-        bool HasOnDisk(ReplicaRecord record) => record.Compacted.Value >= index
-            || (record.Durable.Value >= index && record.Log[(int)index] == entry.Term)
+        bool HasOnDisk(ReplicaRecord record) => record.Log.Compacted.Value >= index
+            || (record.Log.Durable.Value >= index && record.Log.Terms[(int)index] == entry.Term)
             // An earlier process that is no longer checked may have written the entry and acknowledged it late.
             || cluster.MediumOf(record.Node).Holds(
                 group.Group, record.Id, new EntryId(entry.Term, new LogIndex(index)));
@@ -172,7 +172,7 @@ internal sealed partial class InvariantChecker
             + $"for it of {leader.Configurations.Now}");
 
         bool VotedForIt(Member member) => (member.Id == leader.Id && member.Node == leader.Node)
-            || (group.Find(member) is { } record && record.Votes.TryGetValue(core.Term, out ReplicaId vote)
+            || (group.Find(member) is { } record && record.Promises.Votes.TryGetValue(core.Term, out ReplicaId vote)
                 && vote == leader.Id);
     }
 

@@ -95,8 +95,8 @@ internal sealed partial class InvariantChecker(
         record.Configurations = (record.Configurations.Now, core.Configuration);
         if (record.Life != replica) BeginLife(group, record, node, replica);
         if (replica.StopReason is not null) CheckStop(node, cluster.Nodes[node], replica, record);
-        record.Durable = core.DurableIndex;
-        record.Compacted = core.Log.Compacted.Index;
+        record.Log.Durable = core.DurableIndex;
+        record.Log.Compacted = core.Log.Compacted.Index;
         bool isSilent = core.IsSilent && core.Role == Role.Leader;
         if (isSilent && !record.IsSilent) Silences++;
         record.IsSilent = isSilent;
@@ -104,20 +104,20 @@ internal sealed partial class InvariantChecker(
         if (isSilent && core.HasLease(TimeSpan.Zero)) violated($"{node} {group.Group} is silent and has a lease");
         if (core.LastApplied != record.Applied) NoteState(group, record, node, replica);
         if (core.Term == record.Term && core.CommitIndex == record.Commit && core.Role == record.Role
-            && core.LastEntry == record.Last) return;
+            && core.LastEntry == record.Log.Last) return;
 
         // Check the term first, because the other checks depend on it.
         if (core.Term < record.Term) violated($"{node} {group.Group} went back from {record.Term} to {core.Term}");
         if (core.CommitIndex < record.Commit)
             violated($"{node} {group.Group}'s commit went back from {record.Commit} to {core.CommitIndex}");
-        if (core.LastEntry != record.Last) NoteLog(group, record, node, core);
+        if (core.LastEntry != record.Log.Last) NoteLog(group, record, node, core);
         if (core.CommitIndex > record.Commit) NoteCommits(group, record, node, core);
         if (core.Role == Role.Leader && (record.Role != Role.Leader || core.Term != record.Term))
             NoteLeader(group, record, node, core);
         record.Term = core.Term;
         record.Commit = core.CommitIndex;
         record.Role = core.Role;
-        record.Last = core.LastEntry;
+        record.Log.Last = core.LastEntry;
     }
 
     /// <summary>
@@ -149,14 +149,14 @@ internal sealed partial class InvariantChecker(
     private void NoteLog(GroupRecord group, ReplicaRecord record, NodeName node, RaftNode core)
     {
         RaftLog log = core.Log;
-        List<Term> seen = record.Log;
+        List<Term> seen = record.Log.Terms;
         ulong last = log.LastIndex.Value;
         while ((ulong)seen.Count <= last) seen.Add(Term.Zero);
         for (ulong index = last; index > log.Compacted.Index.Value; index--)
         {
             ref readonly LogEntry entry = ref log[new LogIndex(index)];
             // This entry and all earlier ones are unchanged since the last check.
-            if (index <= record.Last.Index.Value && seen[(int)index] == entry.Term) break;
+            if (index <= record.Log.Last.Index.Value && seen[(int)index] == entry.Term) break;
             seen[(int)index] = entry.Term;
             log.TryTermAt(entry.Index.Previous(), out Term before);
             uint checksum = ChecksumOf(entry);

@@ -83,28 +83,7 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     /// <summary>Whether it is a silent leader.</summary>
     public bool IsSilent { get; set; }
 
-    public EntryId Last { get; set; }
+    public SeenLog Log { get; } = new();
 
-    /// <summary>The last index that the replica's core considered durable.</summary>
-    public LogIndex Durable { get; set; }
-
-    /// <summary>The last index whose entry is only in the snapshot.</summary>
-    public LogIndex Compacted { get; set; }
-
-    /// <summary>
-    /// The terms of the entries, by index. Only the terms after the first entry seen in the replica's current instance
-    /// are valid.
-    /// </summary>
-    public List<Term> Log { get; } = [];
-
-    /// <summary>The votes that the replica sent, by term.</summary>
-    public Dictionary<Term, ReplicaId> Votes { get; } = [];
-
-    /// <summary>The highest term in which the replica has voted or acknowledged entries.</summary>
-    public Term PromisedTerm { get; set; }
-
-    /// <summary>The last entry that the replica acknowledged to the leader of <see cref="AcknowledgedIn"/>.</summary>
-    public EntryId Acknowledged { get; set; }
-
-    public Term AcknowledgedIn { get; set; }
+    public ReplicaPromises Promises { get; } = new();
 }

@@ -39,27 +39,13 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     private readonly Lock _lock = new();
     private readonly Random _random = new(seed);
     private readonly List<(DatabaseQuestion Question, FailureMoment Moment, DatabaseFailure Failure)> _failures = [];
-    private readonly SortedDictionary<GroupId, ReplicaRow> _replicas = [];
-    private readonly SortedDictionary<(GroupId Group, LogIndex Index), EntryRow> _entries =
-        new(Comparer<(GroupId Group, LogIndex Index)>.Create((x, y) =>
-            x.Group != y.Group ? x.Group.CompareTo(y.Group) : x.Index.CompareTo(y.Index)));
-
-    private readonly SortedDictionary<(ulong Incarnation, int Snapshot, int Number), SnapshotChunkRow> _chunks = [];
-    private FormationRow? _formation;
-    private ulong _incarnation;
-    private ulong _lastFlush;
+    private readonly SimulatedTables _tables = new();
+    private readonly SimulatedConnections _connections = new();
     private TaskCompletionSource? _hang;
     private TimeSpan _least;
     private TimeSpan _most;
 
-    // Grows each time the database is wiped.
-    private short _life;
-    private long _connections;
-
-    // Connections up to this number are cut.
-    private long _cutUpTo;
-
-    public StoreId StoreId => new(new Guid(seed + 1, _life, 0, new byte[8]));
+    public StoreId StoreId => new(new Guid(seed + 1, _connections.Life, 0, new byte[8]));
 
     public string Description { get; init; } = "simulated database";
 
@@ -91,7 +77,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         get
         {
-            lock (_lock) return _chunks.Keys.DistinctBy(key => (key.Incarnation, key.Snapshot)).Count();
+            lock (_lock) return _tables.Chunks.Keys.DistinctBy(key => (key.Incarnation, key.Snapshot)).Count();
         }
     }
 
@@ -105,22 +91,22 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         get
         {
-            lock (_lock) return _entries.Count;
+            lock (_lock) return _tables.Entries.Count;
         }
     }
 
     /// <summary>A connection for one opening of the slot.</summary>
-    public ISlotDatabase Connect() => new SimulatedSlotDatabase(this, (_life, Interlocked.Increment(ref _connections)));
+    public ISlotDatabase Connect() => new SimulatedSlotDatabase(this, _connections.Open());
 
     /// <summary>Cuts all existing connections until <see cref="MendConnections"/>. New connections work.</summary>
     public void CutConnections()
     {
-        lock (_lock) _cutUpTo = _connections;
+        lock (_lock) _connections.CutAll();
     }
 
     public void MendConnections()
     {
-        lock (_lock) _cutUpTo = 0;
+        lock (_lock) _connections.Mend();
     }
 
     async Task<INodeStorage> ISimulatedMedium.OpenAsync(StorageContext context) => await DatabaseStorage.OpenAsync(
@@ -148,12 +134,8 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         lock (_lock)
         {
-            _life++;
-            _replicas.Clear();
-            _entries.Clear();
-            _chunks.Clear();
-            _formation = null;
-            (_incarnation, _lastFlush) = (0, 0);
+            _connections.BeginNewLife();
+            _tables.Clear();
             FreeBytes = null;
         }
         ForgetFailures();
@@ -172,9 +154,9 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         lock (_lock)
         {
-            if (_entries.Count == 0) return null;
-            (GroupId group, LogIndex index) = _entries.Keys.ElementAt(random.Next(_entries.Count));
-            EntryRow row = _entries[(group, index)];
+            if (_tables.Entries.Count == 0) return null;
+            (GroupId group, LogIndex index) = _tables.Entries.Keys.ElementAt(random.Next(_tables.Entries.Count));
+            EntryRow row = _tables.Entries[(group, index)];
             // A leader's no-op has no payload to damage.
             if (row.Entry.Payload.IsEmpty) return null;
             RotEntry(group, index.Value);
@@ -186,9 +168,10 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         lock (_lock)
         {
-            if (!_replicas.TryGetValue(group, out ReplicaRow? row) || row.Replica != replica) return false;
+            if (!_tables.Replicas.TryGetValue(group, out ReplicaRow? row) || row.Replica != replica) return false;
             return row.Snapshot?.File.Last.Index >= entry.Index
-                || (_entries.TryGetValue((group, entry.Index), out EntryRow found) && found.Entry.Term == entry.Term);
+                || (_tables.Entries.TryGetValue((group, entry.Index), out EntryRow found)
+                    && found.Entry.Term == entry.Term);
         }
     }
 
@@ -249,29 +232,29 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         lock (_lock)
         {
-            EntryRow row = _entries[(group, new LogIndex(index))];
-            _entries[(group, new LogIndex(index))] =
+            EntryRow row = _tables.Entries[(group, new LogIndex(index))];
+            _tables.Entries[(group, new LogIndex(index))] =
                 row with { Entry = row.Entry with { Payload = Rotten(row.Entry.Payload) } };
         }
     }
 
     public void LoseEntry(GroupId group, ulong index)
     {
-        lock (_lock) _entries.Remove((group, new LogIndex(index)));
+        lock (_lock) _tables.Entries.Remove((group, new LogIndex(index)));
     }
 
     public void ChangeReplica(GroupId group, Func<ReplicaRow, ReplicaRow?> change)
     {
         lock (_lock)
         {
-            if (change(_replicas[group]) is { } changed) _replicas[group] = changed;
-            else _replicas.Remove(group);
+            if (change(_tables.Replicas[group]) is { } changed) _tables.Replicas[group] = changed;
+            else _tables.Replicas.Remove(group);
         }
     }
 
     public void RotFormation()
     {
-        lock (_lock) _formation = _formation! with { Data = Rotten(_formation.Data) };
+        lock (_lock) _tables.Formation = _tables.Formation! with { Data = Rotten(_tables.Formation!.Data) };
     }
 
     /// <summary>Flips a bit in the last chunk of the newest snapshot, or drops that chunk.</summary>
@@ -279,9 +262,9 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     {
         lock (_lock)
         {
-            (ulong, int, int) last = _chunks.Keys.Last();
-            if (drop) _chunks.Remove(last);
-            else _chunks[last] = _chunks[last] with { Data = Rotten(_chunks[last].Data) };
+            (ulong, int, int) last = _tables.Chunks.Keys.Last();
+            if (drop) _tables.Chunks.Remove(last);
+            else _tables.Chunks[last] = _tables.Chunks[last] with { Data = Rotten(_tables.Chunks[last].Data) };
         }
     }
 
@@ -303,7 +286,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
 
     private bool IsReached((short Life, long Number) connection)
     {
-        lock (_lock) return !IsDown && connection.Life == _life && connection.Number > _cutUpTo;
+        lock (_lock) return !IsDown && _connections.Works(connection);
     }
 
     /// <param name="connection">
@@ -316,50 +299,56 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
 
     internal SlotContent Open()
     {
-        _incarnation++;
-        return new SlotContent(StoreId, _incarnation, _lastFlush, _formation, [.. _replicas.Values],
-            [.. _entries.Values], _chunks.Values.GroupBy(chunk => chunk.Snapshot).ToDictionary(
+        _tables.Incarnation++;
+        return new SlotContent(StoreId, _tables.Incarnation, _tables.LastFlush, _tables.Formation,
+            [.. _tables.Replicas.Values], [.. _tables.Entries.Values],
+            _tables.Chunks.Values.GroupBy(chunk => chunk.Snapshot).ToDictionary(
                 chunks => chunks.Key, chunks => ((long)chunks.Count(), chunks.Sum(chunk => (long)chunk.Data.Length))));
     }
 
     internal bool DeleteUnrecorded(ulong incarnation)
     {
-        if (incarnation != _incarnation) return false;
-        HashSet<SnapshotKey> recorded = [.. _replicas.Values.Select(row => row.Snapshot?.Key).OfType<SnapshotKey>()];
-        foreach ((ulong, int, int) key in _chunks.Where(pair => pair.Key.Incarnation < incarnation
-            && !recorded.Contains(pair.Value.Snapshot)).Select(pair => pair.Key).ToArray()) _chunks.Remove(key);
+        if (incarnation != _tables.Incarnation) return false;
+        HashSet<SnapshotKey> recorded =
+            [.. _tables.Replicas.Values.Select(row => row.Snapshot?.Key).OfType<SnapshotKey>()];
+        foreach ((ulong, int, int) key in _tables.Chunks.Where(pair => pair.Key.Incarnation < incarnation
+            && !recorded.Contains(pair.Value.Snapshot)).Select(pair => pair.Key).ToArray()) _tables.Chunks.Remove(key);
         return true;
     }
 
     internal bool Flush(SlotFlush flush)
     {
         Confirm(flush.Incarnation);
-        if (flush.Number == _lastFlush)
+        if (flush.Number == _tables.LastFlush)
         {
             Repeated++;
             return true;
         }
-        Invariant.Require(flush.Number == _lastFlush + 1, $"flush {flush.Number} came after {_lastFlush}");
-        _lastFlush = flush.Number;
+        Invariant.Require(flush.Number == _tables.LastFlush + 1,
+            $"flush {flush.Number} came after {_tables.LastFlush}");
+        _tables.LastFlush = flush.Number;
         Flushes++;
         foreach (DeletedEntries range in flush.Deleted)
         {
             for (LogIndex index = range.First; index <= range.Last; index = index.Next())
-                Invariant.Require(_entries.Remove((range.Group, index)), $"{range.Group} has no {index} to delete");
+            {
+                Invariant.Require(_tables.Entries.Remove((range.Group, index)),
+                    $"{range.Group} has no {index} to delete");
+            }
         }
-        foreach (ReplicaRow row in flush.Replicas) _replicas[row.Group] = row;
+        foreach (ReplicaRow row in flush.Replicas) _tables.Replicas[row.Group] = row;
         foreach (EntryRow row in flush.Entries)
         {
             LogEntry copy = row.Entry with { Payload = row.Entry.Payload.ToArray() };
-            _entries.Add((row.Group, row.Entry.Index), row with { Entry = copy });
+            _tables.Entries.Add((row.Group, row.Entry.Index), row with { Entry = copy });
         }
-        if (flush.Formation is { } formation) _formation = formation with { Data = formation.Data.ToArray() };
+        if (flush.Formation is { } formation) _tables.Formation = formation with { Data = formation.Data.ToArray() };
         return true;
     }
 
-    internal bool Confirm(ulong incarnation) => incarnation == _incarnation
+    internal bool Confirm(ulong incarnation) => incarnation == _tables.Incarnation
         ? true
-        : throw new FencedException($"{Description} was opened again: incarnation {_incarnation} took it from "
+        : throw new FencedException($"{Description} was opened again: incarnation {_tables.Incarnation} took it from "
             + $"{incarnation}.");
 
     internal bool WriteChunk(ulong incarnation, SnapshotChunkRow chunk)
@@ -372,19 +361,19 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
             WritesWithoutRoom++;
             throw Failed(DatabaseFailure.Full);
         }
-        _chunks[(chunk.Snapshot.Incarnation, chunk.Snapshot.Number, chunk.Number)] =
+        _tables.Chunks[(chunk.Snapshot.Incarnation, chunk.Snapshot.Number, chunk.Number)] =
             chunk with { Data = chunk.Data.ToArray() };
         return true;
     }
 
     internal SnapshotChunkRow? ReadChunk(SnapshotKey snapshot, int number) =>
-        _chunks.GetValueOrDefault((snapshot.Incarnation, snapshot.Number, number));
+        _tables.Chunks.GetValueOrDefault((snapshot.Incarnation, snapshot.Number, number));
 
     internal bool DeleteSnapshot(ulong incarnation, SnapshotKey snapshot)
     {
         Confirm(incarnation);
-        foreach ((ulong, int, int) key in _chunks.Where(pair => pair.Value.Snapshot == snapshot)
-            .Select(pair => pair.Key).ToArray()) _chunks.Remove(key);
+        foreach ((ulong, int, int) key in _tables.Chunks.Where(pair => pair.Value.Snapshot == snapshot)
+            .Select(pair => pair.Key).ToArray()) _tables.Chunks.Remove(key);
         return true;
     }
 
