@@ -42,7 +42,7 @@ public static class AdministrationCodec
         return buffer.ToArray();
     }
 
-    /// <summary>False if these are not the bytes of a request of this version.</summary>
+    /// <summary>Decodes a request; false if the bytes are malformed or have another format version.</summary>
     public static bool TryDecodeRequest(ReadOnlySpan<byte> bytes, out AdministrationRequest request)
     {
         request = new BalanceStatusRequest();
@@ -91,7 +91,7 @@ public static class AdministrationCodec
         return buffer.ToArray();
     }
 
-    /// <summary>False if these are not the bytes of an answer of this version.</summary>
+    /// <summary>Decodes an answer; false if the bytes are malformed or have another format version.</summary>
     public static bool TryDecodeAnswer(ReadOnlySpan<byte> bytes, out AdministrationAnswer answer)
     {
         answer = new AdministrationAnswer(AdministrationStatus.Refused, "");

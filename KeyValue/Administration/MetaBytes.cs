@@ -5,7 +5,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Names, texts, flags and lists in the encodings of the meta group and of administrators.</summary>
+/// <summary>
+/// Reads and writes names, strings, flags and lists for the meta group's data and for administration messages.
+/// </summary>
 internal static class MetaBytes
 {
     public static void Flag(this ByteBuffer buffer, bool value) => buffer.Byte(value ? (byte)1 : (byte)0);
