@@ -71,16 +71,18 @@ public sealed record NodeOverview(NodeName Name, string Zone, NodeState State, i
     public string? Problem { get; init; }
 }
 
-/// <summary>What the controller does.</summary>
+/// <summary>The controller's current and recent activity.</summary>
 /// <param name="UnderWay">The unfinished moves and merges, each with its reason.</param>
 /// <param name="Recent">The last decisions, newest first, with the reason of each.</param>
 public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, IReadOnlyList<string> Recent);
 
 /// <summary>What a recovery would do, and what may be missing afterwards.</summary>
-/// <param name="Lines">The plan in words.</param>
+/// <param name="Lines">A human-readable description of the plan.</param>
 /// <param name="Consent">
 /// A token that identifies the losses in this plan. A recovery that would lose more is refused.
 /// </param>
-/// <param name="Lost">The nodes that would be expelled. Make sure that they do not run: the node that made the plan may
-/// only be cut off from them.</param>
+/// <param name="Lost">
+/// The nodes that would be expelled. Make sure that they are really stopped: they may be running but unreachable from
+/// the node that made the plan.
+/// </param>
 public sealed record RecoveryPlan(IReadOnlyList<string> Lines, string Consent, IReadOnlyList<NodeName> Lost);

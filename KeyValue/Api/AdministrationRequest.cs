@@ -44,11 +44,14 @@ public sealed record GrowGroupsRequest(int Target) : AdministrationRequest;
 /// <summary>Moves a replica from one node to another.</summary>
 public sealed record MoveReplicaRequest(GroupId Group, NodeName From, NodeName To) : AdministrationRequest;
 
-/// <summary>Lets the replica on a node lead its group.</summary>
+/// <summary>Transfers a group's leadership to its replica on the given node.</summary>
 public sealed record TransferLeaderRequest(GroupId Group, NodeName Node) : AdministrationRequest;
 
-/// <summary>Empties a node of replicas; it stays in the cluster and gets none until <see cref="Undo"/>.</summary>
-/// <param name="Undo">Ends the draining; nothing is moved back by this alone.</param>
+/// <summary>
+/// Moves all replicas off a node. The node stays in the cluster, but gets no new replicas until a request with
+/// <see cref="Undo"/> is sent.
+/// </summary>
+/// <param name="Undo">Stops draining the node. This does not by itself move any replicas back.</param>
 public sealed record DrainNodeRequest(NodeName Node, bool Undo = false) : AdministrationRequest;
 
 /// <summary>
@@ -69,8 +72,10 @@ public sealed record SwitchBalanceRequest(bool On) : AdministrationRequest;
 /// <summary>Asks what the controller is doing, and why.</summary>
 public sealed record BalanceStatusRequest : AdministrationRequest;
 
-/// <summary>Lets a group that has lost its majority for good go on from the best copy left. Nodes that do not answer
-/// are expelled from the cluster. A group that has a majority is refused.</summary>
+/// <summary>
+/// Recovers a group that has permanently lost its majority, using the best surviving replica. Nodes that do not answer
+/// are expelled from the cluster. The request is refused for a group that still has a majority.
+/// </summary>
 /// <param name="Group">
 /// The group to recover, or null for every group without a majority, including the meta group.
 /// </param>

@@ -20,7 +20,10 @@ internal static class ArgumentChecks
                 $"A bound of the scan has {bound.Length} bytes; at most {limits.MaxKeyBytes} are allowed.");
     }
 
-    /// <summary>An exclusive end may be one zero byte longer than a key, to include a key of full length.</summary>
+    /// <summary>
+    /// Checks the exclusive end of a range. It may exceed the key size limit by one trailing zero byte, so that the
+    /// range can include a key of the maximum length.
+    /// </summary>
     public static void CheckEnd(ReadOnlyMemory<byte> end, StoreLimits limits)
     {
         bool followsLongestKey = end.Length == limits.MaxKeyBytes + 1 && end.Span[^1] == 0;

@@ -20,7 +20,7 @@ public enum ChangeKind : byte
 /// <summary>A change of a key, or the start of a watch.</summary>
 /// <param name="Key">Empty for <see cref="ChangeKind.Start"/>.</param>
 /// <param name="Value">The new value of a put; otherwise empty.</param>
-/// <param name="Version">The version that the change made; 0 for <see cref="ChangeKind.Start"/>.</param>
+/// <param name="Version">The version assigned to the change; 0 for <see cref="ChangeKind.Start"/>.</param>
 /// <param name="Token">Continues the watch after this change.</param>
 public sealed record Change(
     ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, WatchToken Token);

@@ -9,8 +9,8 @@ public interface IClusterAdministration
     Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Sends a request to the cluster's controller and returns its answer: done, under way or refused. It does not wait
-    /// for a change to finish, as <see cref="ClusterAdministrationExtensions.CompleteAsync"/> does.
+    /// Sends a request to the cluster's controller and returns its answer: done, under way or refused. To wait until
+    /// the change has finished, use <see cref="ClusterAdministrationExtensions.CompleteAsync"/> instead.
     /// </summary>
     /// <exception cref="UnavailableException">
     /// The controller did not answer in time. The request may still take effect, and is safe to repeat.
@@ -39,12 +39,13 @@ public interface IFaultControl
 public interface INodeControl
 {
     /// <summary>Starts a node and waits until it has joined. Does nothing if it already has.</summary>
-    /// <exception cref="KeyValueException">The node cannot be started, or not under this name; the message says
-    /// why.</exception>
+    /// <exception cref="KeyValueException">
+    /// The node cannot be started, or this name cannot be used; the message says why.
+    /// </exception>
     Task AddAsync(NodeName node, CancellationToken cancellationToken = default);
 }
 
-/// <summary>The cluster at one moment, as far as its nodes answered.</summary>
+/// <summary>The status of the cluster at one moment, compiled from the nodes that answered.</summary>
 public sealed record ClusterStatus(
     IReadOnlyList<GroupStatus> Groups, IReadOnlyList<ReplicaStatus> Replicas, IReadOnlyList<NodeStatus> Nodes)
 {
@@ -72,7 +73,10 @@ public sealed record ReplicaStatus(
 /// <param name="MemoryBytes">The estimated memory of its keys and values, including overhead.</param>
 /// <param name="Problem">What is wrong with it, such as a hanging disk or one too full for snapshots; null if nothing
 /// is.</param>
-/// <param name="Silo">If the node is a slot, the silo that currently hosts it; otherwise null.</param>
+/// <param name="Silo">
+/// The silo that currently hosts the node, if the node is a slot (it is stored in a database and any silo can run it);
+/// otherwise null.
+/// </param>
 public sealed record NodeStatus(NodeName Node, bool IsUp, long LogBytes, int Snapshots, long MemoryBytes,
     string? Problem = null, string? Silo = null)
 {

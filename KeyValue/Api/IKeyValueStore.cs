@@ -43,7 +43,7 @@ public interface IKeyValueStore
             ? AppendAsync(key, given, family, cancellationToken)
             : NullArrays.RefuseNull();
 
-    /// <summary>Removes a key; removing a missing one is no error.</summary>
+    /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default);
 
@@ -82,7 +82,7 @@ public interface IKeyValueStore
         CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
         CompareAndSetAsync(key, expected, NullArrays.Optional(replacement), family, cancellationToken);
 
-    /// <summary>Applies several writes as one, all or none, whatever groups own the keys.</summary>
+    /// <summary>Applies several writes atomically, even if their keys belong to different groups.</summary>
     /// <exception cref="CrossGroupException">The keys lie in several groups, and some node still runs version 0.1.0;
     /// nothing was applied.</exception>
     Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default);
@@ -92,9 +92,9 @@ public interface IKeyValueStore
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive), ascending or, with
-    /// <see cref="ScanOptions.Reverse"/>, descending. Empty bounds are open. Crosses groups in order; each page is
-    /// linearizable at its own moment.
+    /// Reads the keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive), in ascending
+    /// order or, with <see cref="ScanOptions.Reverse"/>, in descending order. An empty bound means unbounded. The scan
+    /// visits groups in order. Each page is a separate linearizable read, so the scan is not a snapshot.
     /// </summary>
     /// <remarks>
     /// The deadline applies to each wait for the next row, including finding groups, crossing empty ones and fetching
@@ -111,8 +111,9 @@ public interface IKeyValueStore
             $"{GetType().Name} does not implement ReadAsync."));
 
     /// <summary>
-    /// Applies a transaction's writes as one if all its conditions hold, whatever groups its keys lie in. Strictly
-    /// serializable with all other calls: it takes effect at one moment between call and answer.
+    /// Applies a transaction's writes atomically if all its conditions hold, even if its keys belong to different
+    /// groups. It is strictly serializable with all other calls: it takes effect at one moment between the call and its
+    /// answer.
     /// </summary>
     /// <param name="transaction">Has at least one condition or write.</param>
     Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default) =>
@@ -120,8 +121,8 @@ public interface IKeyValueStore
             new NotSupportedException($"{GetType().Name} does not implement CommitAsync."));
 
     /// <summary>
-    /// Reads, computes and writes as one. If something that <paramref name="work"/> read has changed meanwhile, nothing
-    /// is written, and the work runs again on a new transaction.
+    /// Runs an atomic read-modify-write. If a key that <paramref name="work"/> read has changed by the time of the
+    /// commit, nothing is written, and the delegate runs again on a new transaction.
     /// </summary>
     /// <param name="work">
     /// Reads and writes through the given transaction, without committing it. It may run several times, so it should
@@ -141,7 +142,7 @@ public interface IKeyValueStore
             if (await StoreTransaction.TryWorkAsync(this, work, cancellationToken) is (true, var result)) return result;
         }
         throw new ConflictException(
-            $"Others wrote to the same keys each of {MostAttempts} times; nothing was written.");
+            $"All {MostAttempts} attempts conflicted with other writes to the same keys; nothing was written.");
     }
 
     /// <summary>

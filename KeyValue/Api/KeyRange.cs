@@ -12,7 +12,7 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     public static KeyRange Prefix(ReadOnlyMemory<byte> prefix)
     {
         byte[] start = prefix.ToArray();
-        // The end is the prefix with its last byte below 0xff incremented.
+        // To get the end, drop the prefix's trailing 0xff bytes and increment the last remaining byte.
         int length = start.AsSpan().LastIndexOfAnyExcept((byte)0xff) + 1;
         byte[] end = start[..length];
         if (length > 0) end[^1]++;

@@ -38,11 +38,11 @@ public sealed class OutcomeUnknownException(string message, Exception? inner = n
 /// <summary>Every attempt of a transaction conflicted with another writer. Nothing was written.</summary>
 public sealed class ConflictException(string message) : KeyValueException("Conflict", message);
 
-/// <summary>Some node runs a version that does not know the call yet; nothing was sent.</summary>
+/// <summary>A node runs an older version that does not support the call; nothing was sent.</summary>
 public sealed class UpgradeNeededException(string message) : KeyValueException("UpgradeNeeded", message);
 
 /// <summary>The append would make the value larger than the limit; nothing was applied.</summary>
 public sealed class ValueLimitException(string message) : KeyValueException("ValueTooLarge", message);
 
-/// <summary>The cluster refuses what an administrator asks for; nothing was changed.</summary>
+/// <summary>The cluster refused an administrator's request; nothing was changed.</summary>
 public sealed class AdministrationRefusedException(string message) : KeyValueException("Refused", message);

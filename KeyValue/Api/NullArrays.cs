@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a null array apart from an empty one, which the language's own conversion to a memory does not.
+/// Distinguishes a null array from an empty one. C#'s implicit conversion turns both into an empty memory.
 /// </summary>
 internal static class NullArrays
 {

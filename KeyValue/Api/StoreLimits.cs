@@ -15,9 +15,9 @@ public sealed record StoreLimits
     public int MaxValueBytes { get; init; } = 1 << 20;
 
     /// <summary>
-    /// The size of the largest operation, such as a batch or transaction. It also limits the answers to one entry or
-    /// one batch of reads; the rest is answered <see cref="AnswerStatus.Busy"/>. Default 4 MiB; two values and a key
-    /// must fit.
+    /// The maximum size of one operation, such as a batch or transaction. It also limits the total size of the answers
+    /// to one log entry or one batch of reads; operations whose answers do not fit get <see cref="AnswerStatus.Busy"/>.
+    /// Default 4 MiB. It must be large enough for two values and a key.
     /// </summary>
     public int MaxBatchBytes { get; init; } = 4 << 20;
 
@@ -27,7 +27,8 @@ public sealed record StoreLimits
     public int SessionWindow { get; init; } = 1024;
 
     /// <summary>
-    /// How many bytes of values a session may keep in its answers. Default 4 MiB; two values must fit.
+    /// The maximum total size of the values in the answers that a session keeps for retries. Default 4 MiB. It must be
+    /// large enough for two values.
     /// </summary>
     public int SessionAnswerBytes { get; init; } = 4 << 20;
 
@@ -37,13 +38,15 @@ public sealed record StoreLimits
     /// </summary>
     public int MaxSessions { get; init; } = 100_000;
 
-    /// <summary>Bytes of rows in one page of a scan, except that one row always fits. Default 1 MiB.</summary>
+    /// <summary>
+    /// The maximum size of the rows in one page of a scan. A single larger row is still returned. Default 1 MiB.
+    /// </summary>
     public int ScanPageBytes { get; init; } = 1 << 20;
 
     /// <summary>The timeout with which clients open sessions, and the longest allowed. Default 5 minutes.</summary>
     public long SessionTimeoutMilliseconds { get; init; } = 5 * 60 * 1000;
 
-    /// <summary>Returns every problem of these limits, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid limit; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();
@@ -84,7 +87,7 @@ public sealed record StoreLimits
         return buffer.ToArray();
     }
 
-    /// <summary>Says in words how other limits differ from these; null if they do not.</summary>
+    /// <summary>Describes how other limits differ from these; null if they are equal.</summary>
     internal string? DifferenceTo(StoreLimits other)
     {
         if (this == other) return null;

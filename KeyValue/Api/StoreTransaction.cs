@@ -5,8 +5,8 @@ namespace Orleans.Raft.KeyValue;
 /// Begin one with <see cref="KeyValueStoreExtensions.Transaction"/>. Several reads may run at once.
 /// </summary>
 /// <remarks>
-/// Writes are applied in order; all conditions are checked before. Keys and values must not be changed before
-/// <see cref="CommitAsync"/> has returned its task.
+/// All conditions are checked first, and then the writes are applied in order. Do not modify the buffers of keys and
+/// values until <see cref="CommitAsync"/> has returned its task.
 /// </remarks>
 public sealed class StoreTransaction(IKeyValueStore store)
 {
@@ -83,16 +83,16 @@ public sealed class StoreTransaction(IKeyValueStore store)
     public StoreTransaction Put(string key, string value, TimeSpan? timeToLive = null) =>
         Put(Text.Encode(key), Text.Encode(value), timeToLive);
 
-    /// <summary>Removes a key; removing a missing one is no error.</summary>
+    /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public StoreTransaction Delete(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default) =>
         Add(new WriteOperation(key, default(ReadOnlyMemory<byte>?), family));
 
-    /// <summary>Removes a key; removing a missing one is no error.</summary>
+    /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public StoreTransaction Delete(string key) => Delete(Text.Encode(key));
 
     /// <summary>
-    /// Reads a key, and requires that it has not changed when the transaction commits. A key that this transaction has
-    /// written is read as written, with version 0.
+    /// Reads a key, and requires that it has not changed when the transaction commits. If this transaction has already
+    /// written the key, the result is the pending value, with version 0.
     /// </summary>
     /// <returns>Null if the key is missing.</returns>
     public async Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
@@ -118,8 +118,8 @@ public sealed class StoreTransaction(IKeyValueStore store)
     }
 
     /// <summary>
-    /// Reads a key, and requires that it has not changed when the transaction commits. Null if the key is missing. A
-    /// key that this transaction has written is read as written, with version 0.
+    /// Reads a key, and requires that it has not changed when the transaction commits. Null if the key is missing. If
+    /// this transaction has already written the key, the result is the pending value, with version 0.
     /// </summary>
     public Task<VersionedValue?> ReadAsync(string key, CancellationToken cancellationToken = default) =>
         ReadAsync(Text.Encode(key), cancellationToken: cancellationToken);
@@ -145,7 +145,8 @@ public sealed class StoreTransaction(IKeyValueStore store)
         }
         catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
         {
-            // Reads from different moments can contradict each other. Then the failure is not the work's fault.
+            // The delegate may have thrown only because it read inconsistent values from different moments. Validate
+            // its reads: rethrow if they are still current, and otherwise ask for a retry.
             var reads = new StoreTransaction(store);
             lock (transaction._lock) reads._conditions.AddRange(transaction._conditions);
             if (reads._conditions.Count < 2 || (await reads.CommitAsync(token)).Committed) throw;

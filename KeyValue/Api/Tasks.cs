@@ -15,7 +15,7 @@ internal static class Tasks
             {
                 await tasks[i];
             }
-#pragma warning disable CA1031 // It is thrown below.
+#pragma warning disable CA1031 // The exception is rethrown below.
             catch (Exception failure)
 #pragma warning restore CA1031
             {

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Texts as keys and values.</summary>
+/// <summary>Encodes strings as UTF-8 for use as keys and values.</summary>
 internal static class Text
 {
     private static readonly UTF8Encoding Strict =

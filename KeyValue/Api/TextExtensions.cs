@@ -35,7 +35,7 @@ public static class TextExtensions
         TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         store.PutAsync(Text.Encode(key), Text.Encode(value), ifVersion, timeToLive, cancellationToken);
 
-    /// <summary>Removes a key; removing a missing one is no error.</summary>
+    /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public static Task DeleteAsync(this IKeyValueStore store, string key, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);

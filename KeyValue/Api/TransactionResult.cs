@@ -4,10 +4,10 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Conflict">
 /// The first condition that failed, in which case nothing was written. Null if the transaction committed.
 /// </param>
-/// <param name="Versions">The versions that the writes made, in their order; empty if nothing was written.</param>
+/// <param name="Versions">The version assigned to each write, in order; empty if nothing was written.</param>
 public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyList<long> Versions)
 {
-    /// <summary>Whether all conditions held and all was written.</summary>
+    /// <summary>Whether all conditions held and all writes were applied.</summary>
     public bool Committed => Conflict is null;
 }
 
@@ -17,6 +17,8 @@ public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyL
 public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version);
 
 /// <summary>The result of a conditional write.</summary>
-/// <param name="Version">If applied, the version that the write made; else the version that the key had, or 0 if it was
-/// missing.</param>
+/// <param name="Version">
+/// The version assigned to the write if it was applied. Otherwise the version that the key had, or 0 if the key was
+/// missing.
+/// </param>
 public readonly record struct WriteResult(bool Applied, long Version);
