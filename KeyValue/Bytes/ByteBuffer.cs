@@ -30,7 +30,7 @@ internal sealed class ByteBuffer(int capacity = 256)
 
     public void Truncate(int length) => Length = length;
 
-    /// <summary>An empty buffer, which may be used until this thread asks for the next one.</summary>
+    /// <summary>Returns an empty scratch buffer, which is valid until this thread calls the method again.</summary>
     public static ByteBuffer Scratch(int expectedBytes)
     {
         if (expectedBytes > ScratchBytes) return new ByteBuffer(expectedBytes);

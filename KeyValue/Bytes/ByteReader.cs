@@ -37,7 +37,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return true;
     }
 
-    /// <summary>Reads a varint. An encoding longer than necessary is refused, so each number has only one.</summary>
+    /// <summary>Reads a varint. Overlong encodings are rejected, so each number has exactly one encoding.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryVarint(out ulong value)
     {

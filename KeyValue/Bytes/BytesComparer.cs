@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Compares bytes by their content, so that a dictionary with such keys can also be asked with a span.</summary>
+/// <summary>Compares byte sequences by content, and lets a dictionary look up such keys by span.</summary>
 internal sealed class BytesComparer
     : IEqualityComparer<ReadOnlyMemory<byte>>, IAlternateEqualityComparer<ReadOnlySpan<byte>, ReadOnlyMemory<byte>>
 {
