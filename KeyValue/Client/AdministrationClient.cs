@@ -34,7 +34,7 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
                     + "Use the program of that version.");
-            // Whether it took effect is not known.
+            // The request may have taken effect, so mark the next attempt as a retry.
             if (reply.Status == GroupReplyStatus.Unknown) request = request with { IsRepeat = true };
             if (time.GetElapsedTime(start) >= timeout) throw NoAnswer(request);
             if (!reply.IsRedirect || ++redirects % 2 == 0)

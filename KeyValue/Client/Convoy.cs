@@ -1,16 +1,17 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Makes a client's write batches to several groups leave together. Callers answered by one group soon write to the
-/// others, so a batch that leaves at once misses many of them, and a remote call costs far more than its content. A
-/// lane whose batch has returned therefore waits for the lanes that left with it, for at most twice its own round trip.
-/// A lane that is later than that travels alone for a while, longer each time, so that a slow group does not slow down
-/// the rest.
+/// Synchronizes a client's write lanes (one queue per group), so that their batches are sent together. A caller that
+/// gets an answer from one group often writes to another group next. A lane that sent its next batch immediately would
+/// miss many of those writes, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
+/// a lane waits until the lanes that sent at the same time have their replies too, but for at most twice its own
+/// round-trip time. A lane that misses this limit is left out for a while, longer each time, so that a slow group does
+/// not slow down the rest.
 /// </summary>
 /// <remarks>Only a busy client does this. With few callers, waiting would cost time and save nothing.</remarks>
 internal sealed class Convoy : IDisposable
 {
-    /// <summary>How many calls must wait in the client for its batches to travel together.</summary>
+    /// <summary>The minimum number of pending calls at which the client synchronizes its lanes.</summary>
     public const int LeastCalls = 32;
 
     /// <summary>
@@ -23,8 +24,8 @@ internal sealed class Convoy : IDisposable
     private readonly ITimer _timer;
     private readonly Lock _lock = new();
 
-    // The lanes with a batch in flight, and when each left. A lane that left while others were already waiting belongs
-    // to the next convoy. Guarded by the lock.
+    // The lanes with a batch in flight, and when each sent it. A lane that sent its batch while others were already
+    // waiting belongs to the next round (_awayLater). Guarded by the lock.
     private Dictionary<object, long> _away = [];
     private Dictionary<object, long> _awayLater = [];
     private readonly Dictionary<object, Lateness> _late = [];
@@ -52,9 +53,9 @@ internal sealed class Convoy : IDisposable
         }
     }
 
-    /// <summary>Records that a lane's batch has returned.</summary>
+    /// <summary>Records that a lane's batch is no longer in flight.</summary>
     /// <param name="mayWait">False if the lane gains nothing by waiting for the others.</param>
-    /// <returns>Completes when the lane's next batch should leave.</returns>
+    /// <returns>Completes when the lane should send its next batch.</returns>
     public Task ReturnAsync(object lane, bool mayWait = true)
     {
         lock (_lock)
@@ -108,7 +109,7 @@ internal sealed class Convoy : IDisposable
         _waiting = null;
     }
 
-    /// <summary>How late a lane has been since it was last on time.</summary>
-    /// <param name="Departures">How many batches it had to send alone after it was last late.</param>
+    /// <summary>The penalty of a lane that was late. It is cleared once the lane is on time again.</summary>
+    /// <param name="Departures">The full penalty: the number of batches to send outside the convoy.</param>
     private readonly record struct Lateness(int Departures, int DeparturesLeft);
 }

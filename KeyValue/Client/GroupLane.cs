@@ -29,7 +29,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private bool IsWrite => Kind == RequestKind.Write;
 
-    /// <summary>Null while this lane's batches travel alone.</summary>
+    /// <summary>Null while this lane sends its batches without waiting for other lanes.</summary>
     private Convoy? Convoy => IsWrite && Client.WaitingCalls >= Convoy.LeastCalls ? Client.Convoy : null;
 
     /// <summary>Why the last attempt did not succeed; for the message of a call that expires.</summary>
@@ -116,7 +116,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         }
     }
 
-    /// <summary>Sends the batch, and notes when the one after it should leave.</summary>
+    /// <summary>Sends the batch, and determines when the next batch should be sent.</summary>
     private async Task<Retry?> SendAsync(int failures)
     {
         _together = Task.CompletedTask;
@@ -136,7 +136,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         }
     }
 
-    /// <summary>Whether the next batch is as large as it may be.</summary>
+    /// <summary>Whether the queued calls are enough to fill a batch.</summary>
     private bool HasFullBatch()
     {
         lock (_lock)
@@ -154,7 +154,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         // Follow the first redirect at once. A second failure in a row has another cause, so back off.
         if (retry == Retry.AtOnce && failures == 1) return;
         await Client.BackOffAsync(failures);
-        // Perhaps the group has moved, or another one has its keys now.
+        // The group may have moved to other nodes, or another group may own its keys now.
         bool looks = retry == Retry.Merging ? failures % 2 == 1 : failures % FailuresBeforeLooking == 0;
         if (looks) await Client.LookForRoutesAsync();
         else if (ReferenceEquals(_seen, Client.Ranges)) return;
@@ -202,7 +202,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             Descriptor: Client.OwnersOf(operation, Kind).Owner));
     }
 
-    /// <summary>Fills the batch from the queue. Returns false, which ends the pump, if no call is left.</summary>
+    /// <summary>Fills the batch from the queue. Returns false if no calls are left, which ends the send loop.</summary>
     private bool TakeBatch()
     {
         lock (_lock)
@@ -250,7 +250,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         }
     }
 
-    /// <summary>Takes a call that was not applied out of this lane to send it elsewhere or later.</summary>
+    /// <summary>
+    /// Removes a call that the group did not apply from this lane, so that it can be retried later or in another group.
+    /// </summary>
     /// <param name="refuser">The descriptor that the group sent with its refusal.</param>
     protected void Release(PendingOperation operation, GroupDescriptor refuser)
     {
@@ -281,7 +283,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         AtOnce,
         Later,
 
-        /// <summary>The group is frozen; soon another one may have its keys.</summary>
+        /// <summary>The group is frozen for a merge, so another group may soon own its keys.</summary>
         Merging,
     }
 }

@@ -9,19 +9,23 @@ public sealed partial class KvClient
     internal const string KeysLocked = "a transaction has locked the keys";
 
     /// <summary>
-    /// How many times the wait for a lock may double. Locks are held briefly, and a call that retries rarely would lose
-    /// the keys to newer calls.
+    /// How many times the delay between retries on a locked key may double. Locks are held only briefly, and with a
+    /// longer delay, newer calls would keep locking the keys first.
     /// </summary>
     private const int MostLockDoublings = 3;
 
     /// <summary>Sends a call again, to the group that owns its keys now. If they lie in several groups, the call ends
     /// with <see cref="AnswerStatus.WrongRange"/>.</summary>
-    /// <param name="refuser">The descriptor that the group sent with its refusal; null if it was not asked.</param>
+    /// <param name="refuser">
+    /// The descriptor that the group sent with its refusal; null if the call is rerouted without such a refusal.
+    /// </param>
     internal void Reroute(PendingOperation operation, GroupId from, RequestKind kind, GroupDescriptor? refuser) =>
         _ = RerouteAsync(operation, from, kind, refuser);
 
-    /// <summary>The group that owns a call's keys, as far as is known, and a second one if they lie in several. For a
-    /// scan, the group where it begins.</summary>
+    /// <summary>
+    /// Looks up the group that owns a call's keys in the client's range map. If the keys span several groups, a second
+    /// group is returned as well. For a scan, the owner is the group in which the scan begins.
+    /// </summary>
     internal (GroupDescriptor Owner, GroupDescriptor? Other) OwnersOf(PendingOperation operation, RequestKind kind)
     {
         RangeMap ranges = _routes!.Ranges;
@@ -44,7 +48,7 @@ public sealed partial class KvClient
             else if (owner.Group == from || other is not null) await RefreshRoutesAsync(operation.Deadline);
             (owner, other) = OwnersOf(operation, kind);
             if (other is not null) operation.End(new OperationAnswer(AnswerStatus.WrongRange, Descriptor: owner));
-            // No lane holds the call now, so no sweep would end it.
+            // Check the deadline here: the periodic sweep only sees calls that are in a lane, and this call is not.
             else if (Now >= operation.Deadline) operation.Expire(kind == RequestKind.Write, why);
             else Enqueue(owner.Group, kind, operation);
         }

@@ -63,7 +63,7 @@ public sealed partial class KvClient
 
         public GroupDescriptor NextGroup(RangeMap ranges) => reverse ? ranges.FindBefore(_end) : ranges.Find(_start);
 
-        /// <summary>The part that lies in a group.</summary>
+        /// <summary>The part of the remaining range that the given group owns.</summary>
         public (byte[] From, byte[] To) Within(GroupDescriptor group) => (
             group.Start.AsSpan().SequenceCompareTo(_start) > 0 ? group.Start : _start,
             group.End.Length > 0 && (_end.Length == 0 || group.End.AsSpan().SequenceCompareTo(_end) < 0)
@@ -92,8 +92,8 @@ public sealed partial class KvClient
         }
 
         /// <summary>
-        /// The next possible key: this one plus a zero byte or, at the maximum length, the next key within that length.
-        /// Null after the last possible key.
+        /// The smallest valid key after the given key; null if there is none. This is the key followed by a zero byte,
+        /// unless that would exceed the maximum key length.
         /// </summary>
         private static byte[]? KeyAfter(byte[] key, int maxKeyBytes)
         {

@@ -60,8 +60,8 @@ public sealed partial class KvClient
             if (Now >= deadline)
             {
                 throw new ConflictException(
-                    $"Others wrote to the same keys each of {conflicts + 1} times that the work was "
-                    + "done before its deadline; nothing was written.");
+                    $"All {conflicts + 1} attempts conflicted with other writes to the same keys, "
+                    + "and the deadline has passed; nothing was written.");
             }
             // Retry the first conflict at once, since lasting contention is rare.
             if (conflicts > 0) await BackOffAsync(conflicts, deadline);
@@ -69,7 +69,8 @@ public sealed partial class KvClient
     }
 
     /// <summary>
-    /// Checks and commits a transaction. If its keys lie in one group, no further async state machine is needed.
+    /// Validates and commits a transaction. The single-group case is handled inline, to avoid the cost of another async
+    /// state machine.
     /// </summary>
     internal async Task<TransactionResult> CommitAsync(TimeSpan deadline,
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, CancellationToken token)
@@ -114,7 +115,7 @@ public sealed partial class KvClient
         return owner;
     }
 
-    /// <summary>Sends a write whose caller looks at the answer.</summary>
+    /// <summary>Sends a write and returns the answer without checking its status.</summary>
     /// <param name="canMove">Whether the write waits for locks and follows its keys to another group.</param>
     internal Task<OperationAnswer> SendWrite(
         GroupId group, byte[] operation, TimeSpan deadline, bool canMove, CancellationToken token) =>
@@ -130,7 +131,7 @@ public sealed partial class KvClient
     {
         if (answer.Status == AnswerStatus.Conflict)
         {
-            // The caller's own keys may have changed by now.
+            // Take the key from the encoded transaction, because the caller may have reused its buffers by now.
             List<TransactionCondition> conditions = TransactionContent.Of(transaction, Limits).Conditions;
             int place = answer.Version.Condition;
             Invariant.Require(place < conditions.Count, $"condition {place} of {conditions.Count} did not hold");
@@ -154,7 +155,7 @@ public sealed partial class KvClient
             throw new UpgradeNeededException($"{FeatureLevel.Refusal(what)}; nothing was sent.");
     }
 
-    /// <summary>Finds out whether all nodes know versions and transactions.</summary>
+    /// <summary>Finds out whether all nodes support row versions and transactions.</summary>
     private async Task<bool> WaitForLevelAsync(TimeSpan deadline, CancellationToken token)
     {
         if (_routes!.Ranges.Level >= FeatureLevel.Versions) return true;
@@ -165,7 +166,7 @@ public sealed partial class KvClient
             int level = _routes!.Ranges.Level;
             if (level >= FeatureLevel.Versions) return true;
             if (level == 0) return false;
-            // A cluster that has just formed or restarted finds out within a second or two.
+            // The feature level is still unknown. A new or restarted cluster determines it within a second or two.
             if (Now >= deadline)
                 throw new UnavailableException("The cluster did not report its nodes' versions before the deadline; "
                     + "nothing was changed. Check that most of the nodes of g0 are up, and try again.");

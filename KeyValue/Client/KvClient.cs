@@ -164,8 +164,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The batch has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
-        // A cluster with older nodes cannot commit a batch over several groups. Checking its level also refreshes the
-        // routes, which may show that one group now owns all the keys.
+        // A cluster with older nodes cannot commit a batch over several groups. Checking its feature level also
+        // refreshes the routes, which may show that one group now owns all the keys.
         bool mayCross = routes.Ranges.OwnersOf(encoded, routes.Limits).Other is null
             || await WaitForLevelAsync(deadline, cancellationToken);
         OperationAnswer answer = await SendToOneGroup(encoded, deadline, cancellationToken);
@@ -193,7 +193,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         return answer.Value;
     }
 
-    /// <summary>Updates the client's routes with ones that arrived unrequested.</summary>
+    /// <summary>Merges in routes that the client received without asking for them.</summary>
     public void Learn(StoreRoutes routes) => Adopt(routes);
 
     public async ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
@@ -291,7 +291,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (Interlocked.Increment(ref _queued) > Options.MaxQueuedOperations)
         {
             NoteEnded();
-            throw new UnavailableException($"{Options.MaxQueuedOperations} calls wait in this client already; "
+            throw new UnavailableException($"{Options.MaxQueuedOperations} calls are already pending in this client; "
                 + "nothing was sent. Send fewer at a time.");
         }
         var operation = new PendingOperation(this, encoded, deadline, expected, canMove);
@@ -300,7 +300,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         return operation.Task;
     }
 
-    /// <summary>A call has ended and makes room for another.</summary>
+    /// <summary>Records that a call has ended, which frees its place in the client's queue.</summary>
     internal void NoteEnded() => Interlocked.Decrement(ref _queued);
 
     private GroupLane LaneOf(GroupId group, RequestKind kind)

@@ -15,10 +15,13 @@ public sealed record KvClientOptions
     /// <summary>The longest wait before a batch is sent again. Default 100 ms.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The most bytes of operations in one batch; a larger operation travels alone. Default 60 KiB.</summary>
+    /// <summary>
+    /// The maximum total size of the operations in one batch. A larger operation is sent in a batch of its own. Default
+    /// 60 KiB.
+    /// </summary>
     public int MaxBatchBytes { get; init; } = 60 << 10;
 
-    /// <summary>The most operations in one batch. Default 1,024, the session window.</summary>
+    /// <summary>The maximum number of operations in one batch. Default 1,024, the same as the session window.</summary>
     public int MaxBatchOperations { get; init; } = 1024;
 
     /// <summary>
@@ -27,7 +30,7 @@ public sealed record KvClientOptions
     /// </summary>
     public int MaxQueuedOperations { get; init; } = 100_000;
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

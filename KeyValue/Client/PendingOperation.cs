@@ -31,7 +31,8 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     public bool CanMove { get; }
 
     /// <summary>
-    /// The session in which the write was numbered, even if it has since moved to another group; none until then.
+    /// The session that assigned the write's sequence number; none until a number is assigned. It stays the same if the
+    /// write moves to another group after a merge.
     /// </summary>
     public SessionId Session { get; private set; }
 
@@ -39,8 +40,8 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     public ulong Sequence { get; private set; }
 
     /// <summary>
-    /// The acknowledgement last sent with this write. Invariant: all lower numbers of the session had been answered by
-    /// then.
+    /// The session's lowest unanswered sequence number, as last sent with this write. Invariant: all lower sequence
+    /// numbers had been answered by then.
     /// </summary>
     public ulong FirstUnacknowledged { get; set; }
 
@@ -53,14 +54,16 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     /// </summary>
     public bool MayBeApplied { get; set; }
 
-    /// <summary>How often the call has met a lock.</summary>
+    /// <summary>How many times the call has found its keys locked.</summary>
     public int LockWaits { get; set; }
 
     public bool IsEnded => Task.IsCompleted;
 
     public void Number(SessionId session, ulong sequence) => (Session, Sequence) = (session, sequence);
 
-    /// <summary>Clears the number, once it is certain that the write will never be applied under it.</summary>
+    /// <summary>
+    /// Clears the sequence number. Call this only when the write can never be applied under that number.
+    /// </summary>
     public void ForgetNumber()
     {
         (Session, Sequence, FirstUnacknowledged) = (SessionId.None, 0, 0);
@@ -85,7 +88,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
 
     private void Cancel(CancellationToken token) => NoteEnded(TrySetCanceled(token));
 
-    /// <param name="endedNow">False if it had ended before.</param>
+    /// <param name="endedNow">False if the call had already ended.</param>
     private void NoteEnded(bool endedNow)
     {
         if (!endedNow) return;

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A client's reads of one consistency from one group.</summary>
+/// <summary>Batches a client's reads for one group and one consistency level.</summary>
 internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind) : GroupLane(client, group, kind)
 {
     private readonly ReadBatchWriter _writer = new();
@@ -38,7 +38,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
             {
                 // The reply had no room for this answer. The read is sent again in the next batch.
                 case AnswerStatus.Busy:
-                    LastProblem = "there was no room for the answer beside those of other reads";
+                    LastProblem = "the answers to other reads left no room for this answer";
                     refused++;
                     break;
                 case AnswerStatus.Frozen:

@@ -1,8 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Commits a client's transactions over several groups: it prepares all parts but the lowest, and then has the lowest
-/// part's group decide. <c>docs/transactions.md</c> explains the steps. Any thread may call it.
+/// Commits a client's transactions that span several groups. A transaction is divided into one part per group. All
+/// parts except the one with the lowest keys are prepared first. The group that owns the lowest keys then decides
+/// whether the transaction commits. <c>docs/transactions.md</c> explains the steps. Thread-safe.
 /// </summary>
 internal sealed class TransactionCoordinator(KvClient client, TransactionFinisher finisher)
 {
@@ -16,7 +17,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     private ulong _firstSession;
     private ulong _attempts;
 
-    // The highest epoch that any group has reported. A group accepts its own epoch and all higher ones.
+    // The highest epoch that any group has reported. A group raises its epoch to abort overdue transactions, and
+    // rejects only decisions with a lower epoch. So the highest value can be used for all groups.
     private long _epoch;
 
     /// <summary>Remembers the client's first session, whose id makes the ids of its transactions unique.</summary>
@@ -48,7 +50,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
                     throw KvClient.Refused(part.Answer.Status);
             }
             if (client.Now >= deadline) throw NotCommitted("its keys were locked or moved to other groups");
-            // If attempts are slow, the groups must wait longer. Otherwise no attempt would ever commit.
+            // After a slow attempt, ask the groups to wait longer for the next decision. Otherwise they would abort
+            // every attempt as overdue.
             patience = Math.Clamp(2 * (long)(client.Now - start).TotalMilliseconds, patience,
                 TransactionStep.MaxPatienceMilliseconds);
         }
@@ -58,7 +61,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     {
         TransactionPart deciding = parts[0];
         ReadOnlyMemory<byte> key = deciding.Content.FindBounds().First;
-        // Open a session with a write that changes nothing: forget a transaction that does not exist.
+        // Transaction ids need a session id. To open a session, send a no-op: a Forget for a nonexistent transaction.
         if (Volatile.Read(ref _firstSession) == 0)
             await SendEarlyStepAsync(deciding, TransactionStep.Forget(default, key.Span), mayWait: true, call);
         Identity identity;
@@ -86,7 +89,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         }
         catch (DiskFullException)
         {
-            // The decision was never proposed. The locks must not hold up deletes.
+            // The decision was never proposed, so abort. The locks must not block the deletes that would free space.
             finisher.Abort(identity.Id, others);
             throw;
         }
@@ -97,8 +100,9 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     }
 
     /// <summary>
-    /// The first attempt prepares all parts at once and waits for no lock. Later ones go from the highest keys down and
-    /// wait. So a transaction waits only for keys below all that it holds, and transactions cannot deadlock.
+    /// Prepares the parts. If there are several, the first attempt prepares them in parallel and never waits for a
+    /// lock. All other attempts prepare them one by one in descending key order, and wait for locks. So a transaction
+    /// waits only for keys that are lower than every key it has locked, which rules out deadlocks.
     /// </summary>
     private async Task<bool> PrepareAllAsync(TransactionPart[] parts, Identity identity, Call call)
     {

@@ -46,7 +46,8 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
         }
         catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException)
         {
-            // The outcome stands. The leaders of the groups finish what is left, as they do for a client that died.
+            // The outcome is already final. The groups' leaders will finish the cleanup, as they do after a client
+            // crash.
         }
         finally
         {
@@ -72,7 +73,10 @@ internal sealed class TransactionFinisher(KvClient client, TimeProvider time)
         while (!isDone);
     }
 
-    /// <summary>Commit records block no calls, so their removal waits until many can share one log entry.</summary>
+    /// <summary>
+    /// Waits until the next time at which commit records are removed. The records block no calls, so their removal is
+    /// delayed to let many removals share one log entry.
+    /// </summary>
     private Task NextForgettingAsync()
     {
         lock (_lock)

@@ -54,7 +54,7 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         }
     }
 
-    /// <summary>The condition that the group found not to hold; null if it found none.</summary>
+    /// <summary>The condition that failed in this group; null if the group reported no conflict.</summary>
     public TransactionConflict? FindConflict()
     {
         if (Answer.Status != AnswerStatus.Conflict) return null;
@@ -64,7 +64,7 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         return new TransactionConflict(_conditionPlaces[place], Content.Conditions[place].Key, Answer.Version.Version);
     }
 
-    /// <summary>Puts the version of the part's writes among those of the whole transaction.</summary>
+    /// <summary>Copies the version of this part's writes to their positions in the transaction's result.</summary>
     public void CopyVersionsTo(long[] versions)
     {
         foreach (int place in _writePlaces) versions[place] = Answer.Version.Version;

@@ -15,6 +15,6 @@ internal sealed class WatchPosition(byte[] start, byte[] end, long? version)
     /// <summary>The last change reported, if more changes of the same version follow; otherwise null.</summary>
     public (byte[] Key, long Version)? Partly { get; set; }
 
-    /// <summary>A group was asked and has not answered.</summary>
+    /// <summary>Whether a request for this part is in flight.</summary>
     public bool IsAsked { get; set; }
 }

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// How far a watcher has come in each part of its range. The parts differ because they lie in different groups, and
-/// because the changes of a transaction are reported one by one.
+/// A watcher's progress in each part of its range. Progress can differ between parts because they belong to different
+/// groups, and because the changes of a transaction are reported one by one.
 /// </summary>
 internal sealed class WatchPositions
 {

@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class WatchSender(KvClient client, TimeProvider time)
 {
-    /// <summary>From this many watchers on, requests are shared.</summary>
+    /// <summary>Requests are shared once there are at least this many watchers.</summary>
     internal const int SharedFrom = 20;
 
     private const int MaxRanges = 500;
@@ -24,7 +24,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
 
     private readonly Lock _lock = new();
 
-    // Guarded by the lock. Invariant: a group is here exactly while its pump runs.
+    // Guarded by the lock. Invariant: a group has an entry if and only if PumpAsync is running for it.
     private readonly Dictionary<GroupId, List<Question>> _unsent = [];
     private int _watchers;
 
@@ -34,7 +34,10 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
 
     /// <summary>Asks a group for the changes of a range.</summary>
     /// <param name="after">See <see cref="WatchRequest.After"/>.</param>
-    /// <returns>The reply is null if the group did not answer. It may have named its leader instead.</returns>
+    /// <returns>
+    /// A null reply if the group did not serve the request. IsRedirect then says whether the node redirected the client
+    /// to the leader.
+    /// </returns>
     public async Task<(WatchReply? Reply, bool IsRedirect)> AskAsync(GroupId group, KeyRange range, long? after)
     {
         if (after is null || Volatile.Read(ref _watchers) < SharedFrom)
@@ -117,7 +120,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
             Distribute(reply.Changes, ranges, questions);
             AnswerOrAskAgain(group, questions, reply);
         }
-#pragma warning disable CA1031 // The watchers throw it.
+#pragma warning disable CA1031 // The exception is passed to the watchers, which rethrow it.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -150,7 +153,8 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
             else (question.After > upTo ? ahead : again).Add(question);
         }
         if (again.Count > 0) Enqueue(group, again);
-        // The reply was filled with old changes for a slow watcher, which must not hold up the others.
+        // These watchers are ahead of the reply, which was filled with old changes for a slower watcher. Send a
+        // separate request for them, so that the slow watcher does not delay them.
         if (ahead.Count > 0) _ = ShareAsync(group, [.. ahead]);
     }
 

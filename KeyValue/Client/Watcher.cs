@@ -5,8 +5,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Follows the changes of a range, for one caller. It asks each group that has a part of the range again and again.
-/// Each request waits at the group until there is a change.
+/// Follows the changes of a range for one caller, by long polling every group that owns part of the range. Each request
+/// waits at the group until there is a change.
 /// </summary>
 internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange range, WatchToken? from)
 {
@@ -91,7 +91,7 @@ internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange rang
                     return;
                 }
                 if (answer is not null) client.Learn(answer.Group!);
-                // A reply that names the leader is worth one immediate try.
+                // Follow the first redirect to the leader immediately; otherwise back off.
                 if (!isRedirect || failures > 1) await client.BackOffAsync(failures);
                 if (failures % 4 == 0 || answer is not null) await client.LookForRoutesAsync();
                 if (_hasEnded || client.IsDisposed || !ReferenceEquals(groups, client.Ranges)) break;

@@ -13,8 +13,8 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     private SessionId? _session;
     private ulong _lastSequence;
 
-    // The group's lowest known key. A group keeps that key when it splits, so if another group owns it, that group has
-    // taken this one over.
+    // The lowest key that this group is known to have owned. A split never takes away a group's lowest key. So if
+    // another group now owns this key, this group has been merged away.
     private byte[]? _start;
     private RangeMap? _startSeen;
 
@@ -36,7 +36,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
             case GroupReplyStatus.Malformed:
                 foreach (PendingOperation operation in sent)
                     operation.Fail(operation.MayBeApplied
-                        ? new OutcomeUnknownException("The group refused to look at the write again; it may or may "
+                        ? new OutcomeUnknownException("The group rejected a retry of the write; it may or may "
                         + "not be applied.")
                         : new KeyValueArgumentException("BadArgument",
                             "The group refused the write as malformed or beyond its limits; nothing was changed."));
@@ -69,7 +69,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                 }
                 operation.Number(session, ++_lastSequence);
             }
-            // A write from a merged group's session keeps its old acknowledgement.
+            // A write that came here through a merge belongs to another session, so its acknowledgement stays as it is.
             if (operation.Session == session) operation.FirstUnacknowledged = first;
             sent.Add(operation);
         }
@@ -77,8 +77,8 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     }
 
     /// <summary>
-    /// The writes that can be sent before this lane has a session: those numbered in a group that was merged into this
-    /// one.
+    /// The writes that can be sent before this lane has a session. They already have a session and a sequence number
+    /// from a group that was merged into this group.
     /// </summary>
     private static PendingOperation[] Numbered(IReadOnlyList<PendingOperation> batch)
     {
@@ -102,7 +102,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     {
         NoteStart();
         if (_start is null || Client.OwnerOf(_start) is var heir && heir == Group) return Group;
-        // The retries that move to the heir are this session's last writes.
+        // Use this session for no new writes. Only the retries that move to the merge target still need it.
         _session = null;
         return heir;
     }
@@ -129,7 +129,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                 LastProblem = BeingMerged;
                 return Retry.Merging;
             }
-            LastProblem = $"opening a session was answered {answer.Status}";
+            LastProblem = $"opening a session failed with status {answer.Status}";
             return Retry.Later;
         }
         LastProblem = Describe(reply);
@@ -176,12 +176,12 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     refused++;
                     break;
                 case AnswerStatus.WrongRange:
-                    // No earlier attempt was applied, or the session would have repeated its answer. WrongRange is
-                    // recorded, so no late copy will be.
+                    // Rerouting is safe: had an earlier attempt been applied, the session would have returned that
+                    // answer. The session also records WrongRange, so a delayed duplicate cannot be applied.
                     Release(operation, read[i].Descriptor!);
                     break;
                 case AnswerStatus.Busy or AnswerStatus.WindowExceeded:
-                    LastProblem = reply.Reason ?? "there was no room for the answer beside those of other writes";
+                    LastProblem = reply.Reason ?? "the answers to other writes left no room for this answer";
                     if (!FailIfDiskIsFull(operation, reply.Reason)) refused++;
                     break;
                 default:
