@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Reads a batch of answers. Everything it gives out points into the batch.</summary>
+/// <summary>Reads a batch of answers. The spans that it returns point into the batch.</summary>
 /// <remarks>Throws <see cref="InvalidDataException"/> if the bytes are malformed or have an unknown version.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct AnswerBatchReader
@@ -69,10 +69,11 @@ public ref struct AnswerBatchReader
     }
 
     /// <summary>
-    /// Copies the next answers into a batch of their own, to divide the reply to a combined batch among its senders.
-    /// The caller must first handle the single <see cref="AnswerStatus.Malformed"/> that answers a wholly broken batch.
+    /// Copies the next answers into a new batch. This is used to divide the reply to a combined batch among the
+    /// original senders. If the whole request was invalid, the reply has only a single
+    /// <see cref="AnswerStatus.Malformed"/> answer; the caller must check for that case first.
     /// </summary>
-    /// <exception cref="InvalidDataException">There are fewer, or the bytes are malformed.</exception>
+    /// <exception cref="InvalidDataException">Too few answers remain, or the bytes are malformed.</exception>
     public byte[] TakeSlice(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -132,7 +133,7 @@ public ref struct AnswerBatchReader
         if (!_reader.TryByte(out byte more) || more > 1) return false;
         if (!_reader.TryUInt32(out uint rows) || !_reader.TryUInt32(out uint length)) return false;
         if (!_reader.TryBytes(length, out _content) || rows > length) return false;
-        // An empty page with more to come would make the caller ask for it for ever.
+        // Reject an empty page that claims to have more rows: the caller would request the same page for ever.
         if (more == 1 && rows == 0) return false;
         _number = more;
         _rows = (int)rows;

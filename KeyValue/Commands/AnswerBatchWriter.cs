@@ -26,8 +26,8 @@ public sealed class AnswerBatchWriter
         _page = -1;
     }
 
-    /// <summary>Adds an answer that carries nothing.</summary>
-    /// <exception cref="ArgumentException">Answers of this status carry something.</exception>
+    /// <summary>Adds an answer that consists only of a status.</summary>
+    /// <exception cref="ArgumentException">Answers with this status need a payload.</exception>
     public void Add(AnswerStatus status)
     {
         if (!IsPlain(status)) throw new ArgumentException($"{status} carries more than a status.", nameof(status));
@@ -103,7 +103,7 @@ public sealed class AnswerBatchWriter
     /// <exception cref="ArgumentException">The batch's header is invalid; nothing was added.</exception>
     public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchPrefix.AppendItems(_buffer, otherBatch);
 
-    /// <summary>The batch, as an array of its own.</summary>
+    /// <summary>Copies the batch into a new array.</summary>
     public byte[] ToArray()
     {
         BatchPrefix.SetCount(_buffer, Count);
@@ -120,7 +120,7 @@ public sealed class AnswerBatchWriter
         _buffer.UInt32(0);
     }
 
-    /// <summary>Adds a row unless it is not the first and does not fit.</summary>
+    /// <summary>Adds a row if it fits into the page. The first row of a page is always added.</summary>
     internal bool TryAddRow(byte[] key, byte[] value, int maxBytes)
     {
         long row = (long)ByteBuffer.VarintLength((ulong)key.Length) + key.Length

@@ -24,29 +24,35 @@ public enum AnswerStatus : byte
     /// <summary>Carries the id of the new session.</summary>
     SessionOpened = 6,
 
-    /// <summary>The session is unknown, so nothing was applied now; what an earlier attempt did is unknown.</summary>
+    /// <summary>
+    /// The session is unknown, so this attempt was not applied. An earlier attempt may or may not have been.
+    /// </summary>
     SessionExpired = 7,
 
     /// <summary>
-    /// The group cannot serve these keys now; nothing was applied. Carries the group's descriptor. If its range holds
-    /// all the keys, a transaction has locked one, or its row is about to expire. Locks have no status of their own
-    /// because clients of version 0.1.0 already handle this one correctly: they wait and send the call again. The
-    /// session records it for a write, so this group never applies anything under that sequence number.
+    /// The group cannot serve these keys now; nothing was applied. Carries the group's descriptor. If the descriptor's
+    /// range does contain all the keys, then one of them is locked by a transaction or is about to expire. There is no
+    /// separate status for locks, because clients of version 0.1.0 already react to WrongRange correctly: they wait and
+    /// retry. For a write, the session records this answer, so the group never applies anything under that sequence
+    /// number.
     /// </summary>
     WrongRange = 8,
 
-    /// <summary>The client had acknowledged the answer already, so it is gone; nothing was applied now.</summary>
+    /// <summary>
+    /// The group has discarded the answer because the client already acknowledged it. This attempt was not applied.
+    /// </summary>
     SequenceTooOld = 9,
 
     /// <summary>Too many writes are unacknowledged; nothing was applied or recorded.</summary>
     WindowExceeded = 10,
 
     /// <summary>
-    /// A limit is reached: nothing was applied now, or the reply had no room for the answer to a retry. Try again.
+    /// A limit was reached; try again. Either this attempt was not applied, or it was a retry whose recorded answer did
+    /// not fit into the reply.
     /// </summary>
     Busy = 11,
 
-    /// <summary>A value is, or by an append would become, larger than the limit; nothing changed.</summary>
+    /// <summary>A value exceeds the size limit, or would exceed it after the append; nothing changed.</summary>
     ValueTooLarge = 12,
 
     /// <summary>A key is larger than the limit; nothing changed.</summary>
@@ -69,8 +75,10 @@ public enum AnswerStatus : byte
     /// <summary>A merge step does not fit the group's state; nothing changed.</summary>
     Refused = 17,
 
-    /// <summary>A transaction's conditions held and its writes were applied; carries the version that they
-    /// made. For a prepare: the keys are locked, and the writes will get that version.</summary>
+    /// <summary>
+    /// A transaction's conditions held and its writes were applied; carries the version assigned to the writes. In
+    /// answer to a prepare, it means that the keys are locked and the writes will get that version.
+    /// </summary>
     Committed = 18,
 
     /// <summary>
@@ -81,7 +89,10 @@ public enum AnswerStatus : byte
     /// <summary>A versioned read found the key; carries its value, version and remaining time to live.</summary>
     Row = 20,
 
-    /// <summary>A decision came too late, and its transaction never commits. Carries the epoch for the next
-    /// attempt. The session need not record it, because the epoch never falls.</summary>
+    /// <summary>
+    /// The Decide step arrived after the group had raised its epoch, so this attempt can never commit. Carries the
+    /// epoch to use for the next attempt. The session need not record this answer: the epoch never decreases, so a
+    /// retry is rejected too.
+    /// </summary>
     Aborted = 21,
 }

@@ -20,7 +20,9 @@ public readonly record struct BackupRow(
     public int CompareKeys(in BackupRow other) =>
         Key.Span.SequenceCompareTo(other.Key.Span) is var order and not 0 ? order : (int)Family - (int)other.Family;
 
-    /// <summary>Takes the first row off encoded rows. Its key and value point into them.</summary>
+    /// <summary>
+    /// Reads the first row and advances the buffer past it. The row's key and value point into the buffer.
+    /// </summary>
     /// <exception cref="InvalidDataException">The bytes do not begin with a row.</exception>
     public static BackupRow Take(ref ReadOnlyMemory<byte> rows)
     {
@@ -59,7 +61,7 @@ public sealed class BackupRowWriter
     public void Reset() => _buffer.Clear();
 }
 
-/// <summary>A <see cref="BackupRow"/> inside its bytes.</summary>
+/// <summary>A view of an encoded <see cref="BackupRow"/> that does not copy its bytes.</summary>
 internal ref struct EncodedRow
 {
     public ColumnFamily Family;
@@ -68,7 +70,7 @@ internal ref struct EncodedRow
     public ReadOnlySpan<byte> Key;
     public ReadOnlySpan<byte> Value;
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A restore would end before this is optimised.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Tiered JIT would optimise this too late for a restore.
     public static bool TryRead(scoped ref ByteReader reader, out EncodedRow row)
     {
         row = default;

@@ -1,6 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Counts through the items of a batch, up to the first malformed one. The caller decodes each item.</summary>
+/// <summary>
+/// Iterates over the items of a batch and stops at the first malformed item. The caller decodes each item.
+/// </summary>
 internal ref struct BatchItems
 {
     /// <summary>Positioned at the next item.</summary>
@@ -18,7 +20,7 @@ internal ref struct BatchItems
     /// <summary>The number of items the batch claims to have; 0 if its beginning is malformed.</summary>
     public readonly int Count { get; }
 
-    /// <summary>Whether the bytes are broken, as far as they were read.</summary>
+    /// <summary>Whether malformed bytes have been found so far.</summary>
     public bool IsMalformed { get; private set; }
 
     /// <summary>Whether there is an item to read; false at the end and where the bytes are malformed.</summary>

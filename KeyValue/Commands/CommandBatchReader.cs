@@ -16,8 +16,7 @@ public ref struct CommandBatchReader
     /// <summary>The number of commands the batch claims to have; 0 if its beginning is malformed.</summary>
     public readonly int Count => _items.Count;
 
-    /// <summary>Whether the framing is broken, as far as it was read. The operations themselves are not looked
-    /// at.</summary>
+    /// <summary>Whether a framing error has been found so far. The operations themselves are not validated.</summary>
     public readonly bool IsMalformed => _items.IsMalformed;
 
     /// <summary>The command's session; none if it needs no session.</summary>
@@ -36,7 +35,7 @@ public ref struct CommandBatchReader
     /// <summary>Checks all that can be checked without the group's state: framing, operations, limits, column
     /// families.</summary>
     /// <param name="count">The number of commands; 0 if malformed.</param>
-    /// <param name="problem">What is wrong, in words; null if nothing is.</param>
+    /// <param name="problem">A description of the error; null if there is none.</param>
     public static bool IsWellFormed(
         ReadOnlySpan<byte> batch, StoreLimits limits, out int count, [NotNullWhen(false)] out string? problem)
     {

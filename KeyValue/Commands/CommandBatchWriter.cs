@@ -54,7 +54,7 @@ public sealed class CommandBatchWriter
     /// <exception cref="ArgumentException">The batch's header is invalid; nothing was added.</exception>
     public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchPrefix.AppendItems(_buffer, otherBatch);
 
-    /// <summary>The batch, as an array of its own.</summary>
+    /// <summary>Copies the batch into a new array.</summary>
     public byte[] ToArray()
     {
         BatchPrefix.SetCount(_buffer, Count);

@@ -22,7 +22,10 @@ internal readonly record struct KeyBounds(ReadOnlyMemory<byte> First, ReadOnlyMe
         return true;
     }
 
-    /// <summary>A single key is written once, so the bounds never take more bytes than their part.</summary>
+    /// <summary>
+    /// Writes the bounds. If both are the same key, it is written only once, so the bounds are never larger than the
+    /// transaction part that they describe.
+    /// </summary>
     public void Write(ByteBuffer buffer)
     {
         buffer.Block(First.Span);

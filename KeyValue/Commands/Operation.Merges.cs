@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The steps of a merge.</content>
 public static partial class Operation
 {
-    /// <summary>Makes the group the source of a merge: from now on it changes and serves nothing.</summary>
+    /// <summary>Freezes the group as the source of a merge, so that it stops serving reads and writes.</summary>
     /// <param name="rangeVersion">
     /// The range version that the group must have when this is applied; otherwise nothing changes.
     /// </param>

@@ -18,7 +18,10 @@ public static partial class Operation
     }
 
     /// <inheritdoc cref="OperationKind.Load"/>
-    /// <param name="floor">A stored row with a higher version was written after the restore began, and stays.</param>
+    /// <param name="floor">
+    /// The version floor of the restore. An existing row with a higher version was written after the restore began, and
+    /// is not overwritten.
+    /// </param>
     /// <param name="scratch">A buffer to work in.</param>
     internal static byte[] Load(long floor, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch)
     {

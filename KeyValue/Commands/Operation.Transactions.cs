@@ -12,7 +12,10 @@ public static partial class Operation
     /// <summary>Marks a put with a time to live inside a transaction.</summary>
     internal const byte PutForTime = 0x80 | (byte)OperationKind.Put;
 
-    /// <summary>Several writes, in order, all or none, if all conditions hold before the first.</summary>
+    /// <summary>
+    /// Encodes a transaction. All conditions are checked first. If they hold, the writes are applied atomically and in
+    /// order.
+    /// </summary>
     /// <exception cref="ArgumentException">There is neither a condition nor a write.</exception>
     public static byte[] Transaction(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes)
@@ -49,7 +52,7 @@ public static partial class Operation
     }
 
     /// <summary>Removes rows whose deadline is at or before the given time, in order of family and key.</summary>
-    /// <param name="groupTimeMilliseconds">Becomes the group's time, unless that is later.</param>
+    /// <param name="groupTimeMilliseconds">The group's time advances to this value; it never moves back.</param>
     /// <param name="most">The maximum number of rows to remove.</param>
     public static byte[] Expire(long groupTimeMilliseconds, int most)
     {

@@ -54,8 +54,8 @@ public enum OperationKind : byte
     Prepare = 16,
 
     /// <summary>
-    /// Applies the lowest part of a transaction whose other parts are prepared. If its conditions hold, the whole
-    /// transaction has committed.
+    /// Decides a transaction whose other parts are prepared, by applying the part with the lowest keys. If this part's
+    /// conditions hold, the whole transaction is committed.
     /// </summary>
     Decide = 17,
 
@@ -70,8 +70,8 @@ public enum OperationKind : byte
     Resolve = 20,
 
     /// <summary>
-    /// Tells all replicas to pin or compare their state at this entry. It changes nothing, has no session and is alone
-    /// in its batch.
+    /// Tells all replicas to keep an image of their state at this entry, or to compare that state. It changes nothing,
+    /// has no session and is alone in its batch.
     /// </summary>
     Note = 21,
 
@@ -102,7 +102,7 @@ public static partial class Operation
     public static byte[] Append(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> suffix) =>
         KeyAndValue(OperationKind.Append, family, key, suffix);
 
-    /// <summary>Removes a key; a missing one is no error.</summary>
+    /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public static byte[] Delete(ColumnFamily family, ReadOnlySpan<byte> key)
     {
         ByteBuffer buffer = Start(OperationKind.Delete);
@@ -111,7 +111,7 @@ public static partial class Operation
         return buffer.ToArray();
     }
 
-    /// <summary>Replaces a value if it is what is expected.</summary>
+    /// <summary>Replaces a value if it equals the expected value.</summary>
     /// <param name="expected">Null if the key must be missing.</param>
     /// <param name="replacement">Null to remove the key.</param>
     public static byte[] CompareAndSet(
@@ -126,7 +126,7 @@ public static partial class Operation
         return buffer.ToArray();
     }
 
-    /// <summary>Several writes, in order, all or none.</summary>
+    /// <summary>Encodes several writes that are applied atomically and in order.</summary>
     /// <exception cref="ArgumentException">There is no write.</exception>
     public static byte[] Batch(IReadOnlyList<WriteOperation> operations)
     {
@@ -145,12 +145,14 @@ public static partial class Operation
     }
 
     /// <summary>Opens a session.</summary>
-    /// <param name="timeoutMilliseconds">How long, in group time, it lives without a write: 1 to
-    /// <see cref="StoreLimits.SessionTimeoutMilliseconds"/>.</param>
+    /// <param name="timeoutMilliseconds">
+    /// How long the session survives without a write, measured in group time: 1 to
+    /// <see cref="StoreLimits.SessionTimeoutMilliseconds"/>.
+    /// </param>
     public static byte[] OpenSession(long timeoutMilliseconds) =>
         Number(OperationKind.OpenSession, timeoutMilliseconds);
 
-    /// <summary>Moves the group's time on; an earlier time than the group's changes nothing.</summary>
+    /// <summary>Advances the group's time. It has no effect if the group's time is already later.</summary>
     public static byte[] AdvanceTime(long groupTimeMilliseconds) =>
         Number(OperationKind.AdvanceTime, groupTimeMilliseconds);
 
@@ -181,7 +183,9 @@ public static partial class Operation
         kind is >= OperationKind.OpenSession and <= OperationKind.Thaw or OperationKind.Expire or OperationKind.Resolve
             or OperationKind.Note;
 
-    /// <summary>Whether nodes send an operation, without a session, to resolve an overdue transaction.</summary>
+    /// <summary>
+    /// Whether this is a kind of operation that nodes send, without a session, to resolve an overdue transaction.
+    /// </summary>
     internal static bool IsResolving(OperationKind? kind) =>
         kind is OperationKind.Finish or OperationKind.Forget or OperationKind.Resolve;
 
@@ -198,8 +202,10 @@ public static partial class Operation
             ? (OperationKind)operation[0]
             : null;
 
-    /// <summary>The first key of a write, without looking at the rest; false for other operations and for malformed
-    /// ones. A step of a transaction names no column family, so the default one is a guess.</summary>
+    /// <summary>
+    /// Reads the first key of a write without parsing the rest; false if the operation is malformed or is not a write.
+    /// The header of a transaction step has no column family, so the default family is assumed.
+    /// </summary>
     internal static bool TryReadFirstKey(
         ReadOnlySpan<byte> operation, out ColumnFamily family, out ReadOnlySpan<byte> key)
     {
@@ -212,8 +218,8 @@ public static partial class Operation
         if (isStep) return reader.TryVarint(out _) && reader.TryVarint(out _) && reader.TryBlock(out key);
         if (kind > OperationKind.CompareAndSet)
         {
-            // If there are no conditions, the number of writes follows. Next is the kind of the first condition or
-            // write.
+            // Skip to the first key. If the first count is 0 (a transaction without conditions), the number of writes
+            // follows it. Then comes one byte for the kind of the first condition or write.
             if (!reader.TryVarint(out ulong count)) return false;
             if (count == 0 && !reader.TryVarint(out _)) return false;
             if (!reader.TryByte(out _)) return false;

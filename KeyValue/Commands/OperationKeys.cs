@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Goes through all keys of a well-formed write, of one key or many.</summary>
+/// <summary>Enumerates the keys of a well-formed write, whether it has one key or many.</summary>
 internal ref struct OperationKeys
 {
     private readonly StoreLimits _limits;

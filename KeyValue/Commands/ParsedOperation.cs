@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>An operation taken apart; all spans point into its bytes.</summary>
+/// <summary>A parsed operation. All spans point into the encoded operation.</summary>
 internal ref partial struct ParsedOperation
 {
     /// <summary>The maximum number of replicas in a split.</summary>
@@ -47,8 +47,8 @@ internal ref partial struct ParsedOperation
     public MergeId Merge;
 
     /// <summary>
-    /// Absorb: this and the next fields hold the source's range and the length and checksum of its whole content.
-    /// <see cref="Number"/> is the offset of the chunk in <see cref="Value"/>.
+    /// Absorb: this field and the following ones hold the source's range, and the length and checksum of its whole
+    /// content. <see cref="Value"/> holds the chunk, and <see cref="Number"/> is the chunk's offset in the content.
     /// </summary>
     public ReadOnlySpan<byte> Start;
     public ReadOnlySpan<byte> End;
@@ -56,8 +56,8 @@ internal ref partial struct ParsedOperation
     public long TotalBytes;
     public uint Checksum;
 
-    /// <summary>Takes an operation apart and checks it against the limits. Never throws.</summary>
-    /// <param name="status"><see cref="AnswerStatus.Ok"/>, or what the operation is to be refused with.</param>
+    /// <summary>Parses an operation and checks it against the limits. Never throws.</summary>
+    /// <param name="status"><see cref="AnswerStatus.Ok"/>, or the error status for rejecting the operation.</param>
     public static ParsedOperation Parse(ReadOnlySpan<byte> bytes, StoreLimits limits, out AnswerStatus status)
     {
         ParsedOperation operation = default;
@@ -71,7 +71,7 @@ internal ref partial struct ParsedOperation
 
     private static bool MayExceedBatch(ReadOnlySpan<byte> bytes, StoreLimits limits) => Operation.KindOf(bytes) switch
     {
-        // A merge chunk has its own size limit, independent of the clients'.
+        // A merge chunk has its own size limit; the limit for clients' operations does not apply.
         OperationKind.Absorb => true,
         >= OperationKind.Prepare =>
             bytes.Length - limits.MaxBatchBytes <= limits.MaxKeyBytes + TransactionStep.OverheadBytes,

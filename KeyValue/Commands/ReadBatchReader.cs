@@ -16,7 +16,7 @@ public ref struct ReadBatchReader
     /// <summary>The number of reads the batch claims to have; 0 if its beginning is malformed.</summary>
     public readonly int Count => _items.Count;
 
-    /// <summary>Whether the bytes are broken, as far as they were read.</summary>
+    /// <summary>Whether malformed bytes have been found so far.</summary>
     public readonly bool IsMalformed => _items.IsMalformed;
 
     public bool IsScan { get; private set; }
@@ -48,7 +48,7 @@ public ref struct ReadBatchReader
 
     /// <summary>Checks all that can be checked without the group's state.</summary>
     /// <param name="count">The number of reads; 0 if malformed.</param>
-    /// <param name="problem">What is wrong, in words; null if nothing is.</param>
+    /// <param name="problem">A description of the error; null if there is none.</param>
     public static bool IsWellFormed(
         ReadOnlySpan<byte> batch, StoreLimits limits, out int count, [NotNullWhen(false)] out string? problem)
     {

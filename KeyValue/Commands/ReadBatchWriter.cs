@@ -34,8 +34,10 @@ public sealed class ReadBatchWriter
     /// <summary>Answered by <see cref="AnswerStatus.Value"/> or <see cref="AnswerStatus.NotFound"/>.</summary>
     public void AddGet(ColumnFamily family, ReadOnlySpan<byte> key) => AddKey(Get, family, key);
 
-    /// <summary>As <see cref="AddGet"/>, but the value comes with its version, as <see cref="AnswerStatus.Row"/>. Only
-    /// groups of <see cref="FeatureLevel.Versions"/> can answer.</summary>
+    /// <summary>
+    /// Like <see cref="AddGet"/>, but the answer is <see cref="AnswerStatus.Row"/>, which includes the version. The
+    /// group must have reached <see cref="FeatureLevel.Versions"/>.
+    /// </summary>
     internal void AddRow(ColumnFamily family, ReadOnlySpan<byte> key) => AddKey(Row, family, key);
 
     private void AddKey(byte kind, ColumnFamily family, ReadOnlySpan<byte> key)
@@ -47,16 +49,17 @@ public sealed class ReadBatchWriter
     }
 
     /// <summary>
-    /// Answered by <see cref="AnswerStatus.Page"/>. The range must lie wholly within the group's. To read on, start
-    /// after the page's last key (that key and a zero byte) or, in reverse, end at it.
+    /// Adds a scan, which is answered by <see cref="AnswerStatus.Page"/>. The group must own the whole range. To get
+    /// the next page, use the last returned key plus a zero byte as the start. In a reverse scan, use the last returned
+    /// key as the end.
     /// </summary>
     /// <param name="start">Inclusive. It may be empty (unbounded) only if the group has no lower bound.</param>
     /// <param name="end">Exclusive. It may be empty (unbounded) only if the group has no upper bound.</param>
     /// <param name="limit">The maximum number of rows; 0 for as many as fit into a page.</param>
     /// <param name="reverse">From the end downwards.</param>
     /// <param name="maxBytes">
-    /// The maximum size of the rows, except that one row always fits. Capped at
-    /// <see cref="StoreLimits.ScanPageBytes"/>, which 0 also stands for.
+    /// The maximum total size of the rows; a single larger row is still returned. It is capped at
+    /// <see cref="StoreLimits.ScanPageBytes"/>. Pass 0 to use that limit.
     /// </param>
     public void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, int limit, bool reverse,
         int maxBytes = 0)
@@ -78,7 +81,7 @@ public sealed class ReadBatchWriter
     /// <exception cref="ArgumentException">The batch's header is invalid; nothing was added.</exception>
     public void AddAll(ReadOnlySpan<byte> otherBatch) => Count += BatchPrefix.AppendItems(_buffer, otherBatch);
 
-    /// <summary>The batch, as an array of its own.</summary>
+    /// <summary>Copies the batch into a new array.</summary>
     public byte[] ToArray()
     {
         BatchPrefix.SetCount(_buffer, Count);

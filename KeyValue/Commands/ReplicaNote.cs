@@ -18,7 +18,7 @@ internal enum NoteKind : byte
 /// <summary>The content of <see cref="OperationKind.Note"/>.</summary>
 internal readonly record struct ReplicaNote(NoteKind Kind, ulong Image = 0)
 {
-    /// <summary>Reads what follows the operation's kind.</summary>
+    /// <summary>Reads the fields after the operation's kind byte.</summary>
     public static bool TryRead(scoped ref ByteReader reader, out ReplicaNote note)
     {
         bool read = reader.TryByte(out byte kind) & reader.TryUInt64(out ulong image);

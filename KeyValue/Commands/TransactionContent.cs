@@ -9,7 +9,9 @@ internal sealed class TransactionContent
 
     public bool IsEmpty => Conditions.Count + Writes.Count == 0;
 
-    /// <summary>Takes a well-formed batch, transaction or prepare apart. Keys and values point into it.</summary>
+    /// <summary>
+    /// Parses a well-formed batch, transaction or prepare. The keys and values point into the given array.
+    /// </summary>
     public static TransactionContent Of(byte[] operation, StoreLimits limits)
     {
         var content = new TransactionContent();

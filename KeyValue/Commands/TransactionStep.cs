@@ -1,8 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The head of one step of a transaction over several groups; <c>docs/transactions.md</c> explains the steps. Every
-/// step has its kind, the transaction's id and a key. A prepare and a decision go on with conditions and writes.
+/// The header of one step of a transaction over several groups; <c>docs/transactions.md</c> explains the steps. Every
+/// step starts with its kind, the transaction's id and a key. In Prepare and Decide steps, conditions and writes follow
+/// the header.
 /// </summary>
 internal ref struct TransactionStep
 {
@@ -14,7 +15,10 @@ internal ref struct TransactionStep
 
     public TransactionId Id;
 
-    /// <summary>The transaction's lowest key, whose group decides. In a finish: the start of the range.</summary>
+    /// <summary>
+    /// The transaction's lowest key; the group that owns it decides the outcome. In a Finish step, this is the start of
+    /// the range instead.
+    /// </summary>
     public ReadOnlySpan<byte> Key;
 
     /// <summary>The transaction can commit only while the deciding group's epoch is not above this.</summary>
@@ -78,7 +82,7 @@ internal ref struct TransactionStep
         return buffer.ToArray();
     }
 
-    /// <summary>The head of a step that is known to be well formed.</summary>
+    /// <summary>Reads the header of a step that is known to be well formed.</summary>
     public static TransactionStep Of(ReadOnlySpan<byte> operation)
     {
         var reader = new ByteReader(operation[1..]);
@@ -87,7 +91,7 @@ internal ref struct TransactionStep
         return step;
     }
 
-    /// <summary>Reads what follows the kind; false if it is malformed.</summary>
+    /// <summary>Reads the fields after the kind byte; false if they are malformed.</summary>
     public bool TryRead(OperationKind kind, scoped ref ByteReader reader)
     {
         if (!reader.TryVarint(out ulong client) || !reader.TryVarint(out ulong number)) return false;

@@ -2,8 +2,10 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>A change of a row, as reported to a watcher.</summary>
 /// <param name="Value">Null if the row was removed.</param>
-/// <param name="Version">The version of the command that made the change. Watchers go on from it.</param>
-/// <param name="RowVersion">The version that the row got. It is lower if the write was prepared earlier.</param>
+/// <param name="Version">The version of the command that made the change. Watchers resume from this version.</param>
+/// <param name="RowVersion">
+/// The version assigned to the row. It is lower than the command's version if a transaction prepared the write earlier.
+/// </param>
 internal readonly record struct WatchedChange(
     ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, long Version, long RowVersion);
 
