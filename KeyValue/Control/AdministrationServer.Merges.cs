@@ -10,7 +10,7 @@ internal sealed partial class AdministrationServer
     {
         (GroupId leftId, GroupId rightId) = (request.Left, request.Right);
         if (leftId == GroupId.Meta || rightId == GroupId.Meta)
-            return Refused("g0 holds what the cluster knows of itself, and no keys; it is merged with none.");
+            return Refused("g0 holds what the cluster knows about itself and has no keys, so it cannot be merged.");
         if (registry.MergedInto(leftId) == rightId) return Done($"{leftId} is part of {rightId}");
         if (registry.MergedInto(rightId) == leftId) return Done($"{rightId} is part of {leftId}");
         if (!registry.Groups.TryGetValue(leftId, out GroupEntry? left)) return NoSuch(leftId);

@@ -170,8 +170,8 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     }
 
     /// <summary>
-    /// A refusal if any of the node's replicas would have nowhere to go, counting those that are already leaving other
-    /// nodes; else null.
+    /// Returns a refusal if too few nodes would remain for one of this node's groups; otherwise null. The check takes
+    /// into account replicas that are already leaving other nodes.
     /// </summary>
     private AdministrationAnswer? Homeless(NodeName name)
     {
@@ -188,12 +188,12 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         {
             ReplicaPlacement[] members = [.. group.Descriptor.Replicas.Where(r => r.Role != ReplicaRole.Outgoing)];
             int needed = Math.Min(options.ReplicaCount, members.Count(r => r.Role != ReplicaRole.Learner));
-            // A node whose replica is just being removed can take another.
+            // A node whose replica of this group is being removed still counts as a target for a new replica.
             int places = members.Count(r => staying.Contains(r.Node))
                 + targets.Count(node => !members.Any(r => r.Node == node));
             if (places >= needed) continue;
             return Refused($"{group.Descriptor.Group} has nowhere to go from {name}: of {needed} replicas {places} "
-                + "would have a place on nodes that are up and stay. Add a node first.");
+                + "would have a place on the remaining live nodes. Add a node first.");
         }
         return null;
     }
@@ -212,8 +212,8 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
             NodeName[] answering = [.. voters.Where(voter => registry.Reports(voter, now))];
             if (2 * answering.Length > voters.Length) continue;
             return Refused($"{group.Descriptor.Group} has no majority: of {string.Join(", ", voters)} only "
-                + $"{(answering.Length == 0 ? "none" : string.Join(", ", answering))} answers. Letting {name} go would "
-                + "lose what it holds. Start another of them first.");
+                + $"{(answering.Length == 0 ? "none" : string.Join(", ", answering))} answers. Removing {name} would "
+                + "lose its data. Start another of these nodes first.");
         }
         return null;
     }

@@ -17,7 +17,7 @@ internal sealed partial class ClusterController
         _runs.NoteNews();
     }
 
-    /// <summary>Runs one merge at a time, so that no group is frozen while it only waits for its turn.</summary>
+    /// <summary>Advances one merge at a time, so that no group is frozen while waiting for another merge.</summary>
     private void AdvanceMerges(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Order>> orders,
         HashSet<string> round)
     {
@@ -58,7 +58,10 @@ internal sealed partial class ClusterController
         }
     }
 
-    /// <summary>Changes the rows; true if that leads to another step, false if the merge is over or waits.</summary>
+    /// <summary>
+    /// Applies a step to the meta group's rows. Returns true if another step can follow immediately, and false if the
+    /// merge has ended or must wait.
+    /// </summary>
     private static bool Take(MetaRegistry registry, MergeEntry merge, MergeStep step, TimeSpan now)
     {
         switch (step.Action)

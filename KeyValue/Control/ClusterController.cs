@@ -4,9 +4,10 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Manages the cluster from the node that leads the meta group: receives reports, maintains the rows, decides once per
-/// interval and sends orders. On other nodes it does nothing. All state that a later controller needs is in the rows or
-/// arrives within one report interval. Thread-safe.
+/// Manages the cluster from the node that leads the meta group. It receives the nodes' reports, maintains the cluster
+/// metadata (the meta group's rows), makes decisions once per interval and sends orders. On other nodes it does
+/// nothing. A successor can rebuild all the state it needs from those rows and from the reports of one interval.
+/// Thread-safe.
 /// </summary>
 internal sealed partial class ClusterController(IControlNode node, ControllerOptions options, ILogger logger)
 {
@@ -109,8 +110,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     }
 
     /// <summary>
-    /// Checks with the meta group that this is still the controller of that term. A controller that is cut off cannot
-    /// see a successor, which may have changed anything.
+    /// Confirms with the meta group that this node is still the controller in the given term. A partitioned controller
+    /// would not otherwise notice that it has been replaced and that its state may be stale.
     /// </summary>
     private async Task<bool> IsStillAsync(Term controller)
     {
@@ -125,8 +126,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             or ReplaceNodeRequest;
 
     /// <summary>
-    /// Admits a node to the cluster if possible. Once that is durable, the other nodes learn of it from the map and
-    /// tell the new node.
+    /// Admits a node to the cluster if possible. Once the admission is durable, the other nodes see it in the cluster
+    /// map and notify the new node.
     /// </summary>
     private void Join(MetaRegistry registry, FormationNode joining)
     {
@@ -154,7 +155,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (known.Row.Intent != NodeIntent.Removed || node.Faults.Has(FaultPoint.ReplacedNodeRefused))
         {
             return $"{name} has an empty or foreign data directory (store {store}); the cluster knows it with store "
-                + $"{known.Row.Store}. It must not vote as if it had not lost its disk. Put its data directory back, "
+                + $"{known.Row.Store}. It must not vote without its earlier data. Put its data directory back, "
                 + $"or, if that is lost, say 'node replace {name}' and start it again.";
         }
         if (!registry.CoversAllKeys())
@@ -277,7 +278,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             Note($"{id}: let the replica on {to} lead, because an administrator asked for it", round);
             Add(orders, leader, new TransferOrder(id, to));
         }
-        // If these orders are lost, the administrator's retry brings them back.
+        // If these orders are lost, the administrator's next retry requests them again.
         _askedSplits.Clear();
         _askedTransfers.Clear();
         _lastRound = round;
@@ -355,7 +356,9 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         return all;
     }
 
-    /// <summary>Announces a newly durable level to all nodes at once, because clients are waiting for it.</summary>
+    /// <summary>
+    /// Announces a new feature level to all nodes as soon as it is durable, because clients are waiting for it.
+    /// </summary>
     private void TellLevel(SortedDictionary<NodeName, List<Order>> orders)
     {
         if (ActiveRegistry() is not { } registry || registry.LevelToTell(node.Now) is var level && level == _toldLevel)

@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Goes before a <see cref="Redirect"/> and names the stores of the meta group's nodes. A node that was down when they
-/// joined needs this to reach the controller, which is its only other source of new nodes.
+/// Sent before a <see cref="Redirect"/> to give the receiver the store ids of the meta group's nodes. A node normally
+/// learns about new nodes from the controller. But if the meta group's nodes joined while it was down, it needs their
+/// ids before it can reach the controller at all.
 /// </summary>
 internal sealed record Introduction(IReadOnlyList<FormationNode> Nodes) : ControlMessage;
 

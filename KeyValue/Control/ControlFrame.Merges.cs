@@ -48,8 +48,9 @@ internal static partial class ControlFrame
     }
 
     /// <summary>
-    /// Writes the merge troubles, then the node's level as a trouble with an impossible merge id. Older programs refuse
-    /// a report with extra bytes, but ignore troubles of unknown merges.
+    /// Writes the list of merge problems, and appends the node's feature level as a fake entry with an impossible merge
+    /// id. This keeps the format compatible: older versions reject a report with extra bytes, but ignore entries for
+    /// unknown merges.
     /// </summary>
     private static void WriteTroubles(ByteBuffer buffer, NodeReport report)
     {

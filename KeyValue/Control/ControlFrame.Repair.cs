@@ -3,13 +3,17 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Tells all nodes whether the sender's disk has room. It is repeated while space is short.</summary>
 internal sealed record SpaceNotice(SpaceState State) : ControlMessage;
 
-/// <summary>Passes between the node that conducts a recovery and the other nodes.</summary>
-/// <param name="Call">A random number, which the survey repeats.</param>
-/// <param name="IsSurvey">Whether the body is a node's survey of itself. Otherwise it is an order, or empty to ask
-/// for a survey.</param>
+/// <summary>A message between the node that coordinates a recovery and another node.</summary>
+/// <param name="Call">A random correlation id, which the reply echoes.</param>
+/// <param name="IsSurvey">
+/// True if the body is a survey, in which a node describes its own state. If false, the body is a recovery order, or is
+/// empty to request a survey.
+/// </param>
 internal sealed record RecoveryMessage(ulong Call, bool IsSurvey, ReadOnlyMemory<byte> Body) : ControlMessage;
 
-/// <content>The messages that keep a cluster working. Nodes of version 0.1.0 never get one.</content>
+/// <content>
+/// Encodes the messages about disk space and recovery. They are never sent to nodes of version 0.1.0.
+/// </content>
 internal static partial class ControlFrame
 {
     private static void Write(ByteBuffer buffer, SpaceNotice notice)

@@ -3,15 +3,15 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Asks the leader of a group to apply steps that resolve overdue transactions.</summary>
-/// <param name="Call">A random number, which the reply repeats.</param>
+/// <param name="Call">A random correlation id, which the reply echoes.</param>
 /// <param name="Batch">Commands without a session. Applying them twice does no harm.</param>
 internal sealed record StepsCall(ulong Call, GroupId Group, ReadOnlyMemory<byte> Batch) : ControlMessage;
 
-/// <summary>The steps of a <see cref="StepsCall"/> are committed and applied.</summary>
+/// <summary>Confirms that the steps of a <see cref="StepsCall"/> are committed and applied.</summary>
 internal sealed record StepsReply(ulong Call, ReadOnlyMemory<byte> Answers) : ControlMessage;
 
 /// <content>
-/// The messages that resolve overdue transactions. Nodes that do not know transactions never get one.
+/// Encodes the messages that resolve overdue transactions. They are only sent to nodes that support transactions.
 /// </content>
 internal static partial class ControlFrame
 {
@@ -35,7 +35,7 @@ internal static partial class ControlFrame
         if (!reader.TryUInt64(out ulong call) || !reader.TryUInt32(out uint group)
             || !reader.TryBlock(out ReadOnlySpan<byte> batch) || new GroupId(group) == GroupId.Meta)
             return null;
-        // The receiver proposes the batch as its own, so no other command may come in this way.
+        // The receiver proposes this batch as if it had built it, so accept only commands that resolve transactions.
         var commands = new CommandBatchReader(batch);
         while (commands.MoveNext())
             if (!commands.Session.IsNone || !Operation.IsResolving(Operation.KindOf(commands.Operation))) return null;

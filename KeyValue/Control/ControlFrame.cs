@@ -15,7 +15,7 @@ internal static partial class ControlFrame
     private const uint Magic = 0x544C_434F; // "OCLT"
     private const byte Version = 3;
 
-    // For orders that include the cluster's level. Sent only to nodes that have reported a level.
+    // For orders that include the cluster's feature level. Sent only to nodes that have reported their own level.
     private const byte VersionWithLevel = 4;
     private const int CheckedFrom = 8;
 

@@ -28,8 +28,8 @@ internal static partial class ControlLog
     [LoggerMessage(95, LogLevel.Warning, "{Node}: {Joining} may not join: {Reason}")]
     public static partial void JoinRefused(ILogger logger, NodeName node, NodeName joining, string reason);
 
-    [LoggerMessage(98, LogLevel.Critical, "{Node}: was removed from the cluster, says {Told}: it serves nothing any "
-        + "more, and its replicas go. Stop it; to use it again, start it with an empty data directory")]
+    [LoggerMessage(98, LogLevel.Critical, "{Node}: was removed from the cluster, according to {Told}. It stops serving "
+        + "and deletes its replicas. Stop it; to use it again, start it with an empty data directory")]
     public static partial void Dismissed(ILogger logger, NodeName node, NodeName told);
 
     [LoggerMessage(99, LogLevel.Error, "{Node}: work for the controller ended early: {Reason}")]

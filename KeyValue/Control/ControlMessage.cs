@@ -3,7 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A message between nodes and the controller. It is sent at most once; the next report reveals a loss.
+/// A message between nodes and the controller. It is never retransmitted; if it is lost, the node's next report shows
+/// that.
 /// </summary>
 internal abstract record ControlMessage;
 
@@ -21,7 +22,7 @@ internal sealed record NodeReport(ulong Boot, ulong Number, MapRevision Map, str
     IReadOnlyList<GroupReport> Groups, IReadOnlyList<GroupId> Left, IReadOnlyList<ReplicaSighting> Leaderless,
     IReadOnlyList<FormationNode> Joining) : ControlMessage
 {
-    /// <summary>Merges ordered on this node that certainly cannot succeed, and why.</summary>
+    /// <summary>The merges that this node was ordered to run but that cannot succeed, each with the reason.</summary>
     public IReadOnlyList<MergeTrouble> MergeTroubles { get; init; } = [];
 
     /// <summary>The highest <see cref="FeatureLevel"/> that the node knows.</summary>
@@ -42,8 +43,8 @@ internal readonly record struct MapRevision(Term Controller, ulong Number);
 /// <summary>The controller's answer to a report: changes to the cluster map, and orders.</summary>
 /// <param name="Controller">The controller's term in the meta group. Nodes ignore older controllers.</param>
 /// <param name="Boot">
-/// With <paramref name="Number"/>, identifies the report up to which the controller has received everything. The number
-/// is 0 if it needs a full report.
+/// Together with <paramref name="Number"/>, acknowledges all of the node's reports up to the one with these values. The
+/// number is 0 if the controller needs a full report.
 /// </param>
 /// <param name="Since">The message holds the map's changes after this revision; 0 means the whole map.</param>
 /// <param name="Revision">The map's revision after these changes.</param>
@@ -51,10 +52,10 @@ internal readonly record struct MapRevision(Term Controller, ulong Number);
 internal sealed record Orders(Term Controller, ulong Boot, ulong Number, ulong Since, ulong Revision,
     IReadOnlyList<NodeRow> Nodes, IReadOnlyList<GroupDescriptor> Groups, IReadOnlyList<Order> ToDo) : ControlMessage
 {
-    /// <summary>Groups that have left the map by a merge.</summary>
+    /// <summary>Groups that were removed from the cluster map because they were merged into others.</summary>
     public IReadOnlyList<MergedGroup> Merged { get; init; } = [];
 
-    /// <summary>No group ever had this number or a higher one.</summary>
+    /// <summary>The next group id. It is higher than every id used so far.</summary>
     public uint NextGroup { get; init; }
 
     /// <summary>
@@ -77,8 +78,9 @@ internal sealed record Redirect(NodeName? Leader, GroupDescriptor Meta) : Contro
 internal sealed record Dismissal(IReadOnlyList<Order> ToDo) : ControlMessage;
 
 /// <summary>
-/// An instruction to the node of a group's leader or replica. It is ignored if the group no longer matches it. Unlike a
-/// placement <see cref="Decision"/>, it is sent over the network and carries no reason.
+/// An instruction from the controller to the node that hosts a group's leader or another of its replicas. The node
+/// ignores it if the group has changed so that it no longer applies. Unlike a placement <see cref="Decision"/>, an
+/// order is sent over the network and carries no reason.
 /// </summary>
 internal abstract record Order(GroupId Group);
 

@@ -3,18 +3,20 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Settings of the cluster's controller. They must be the same on every node.</summary>
 public sealed record ControllerOptions
 {
-    /// <summary>How often a node reports to the controller; at once after a change. Default 1 s.</summary>
+    /// <summary>
+    /// How often a node reports to the controller. A node also reports immediately after a change. Default 1 s.
+    /// </summary>
     public TimeSpan ReportInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often the controller decides; sooner after a change. Default 1 s.</summary>
+    /// <summary>How often the controller makes decisions. It runs sooner after a change. Default 1 s.</summary>
     public TimeSpan DecisionInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether load is evened out until an administrator says otherwise. Default true.</summary>
+    /// <summary>Whether load balancing is initially on. An administrator can change this later. Default true.</summary>
     public bool IsBalanceOn { get; init; } = true;
 
     public PlacementOptions Placement { get; init; } = new();
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

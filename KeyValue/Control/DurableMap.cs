@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The cluster map as far as the controller's writes are durable. Nodes are told only this, so they never learn
-/// something that a later controller would not know. Not thread-safe.
+/// The cluster map with only those changes that the controller has durably written. Nodes are sent only this view, so
+/// they never learn something that a later controller would not know. Not thread-safe.
 /// </summary>
 internal sealed class DurableMap
 {
@@ -56,11 +56,11 @@ internal sealed class DurableMap
         Revision = Math.Max(Revision, revision);
     }
 
-    /// <summary>The durable nodes that changed after a revision.</summary>
+    /// <summary>The nodes whose rows have durably changed since a revision.</summary>
     public IReadOnlyList<NodeRow> NodesSince(ulong revision) =>
         [.. _nodes.Values.Where(node => node.Revision > revision).Select(node => node.Row)];
 
-    /// <summary>The durable groups that changed after a revision.</summary>
+    /// <summary>The groups whose descriptors have durably changed since a revision.</summary>
     public IReadOnlyList<GroupDescriptor> GroupsSince(ulong revision) =>
         [.. _groups.Values.Where(group => group.Revision > revision).Select(group => group.Group)];
 

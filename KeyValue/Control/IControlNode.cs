@@ -19,7 +19,7 @@ internal interface IControlNode
     /// <summary>The term in which this node's replica leads the meta group; null while it does not.</summary>
     Term? MetaTerm { get; }
 
-    /// <summary>The meta group as this node's replica of it knows it; null without one.</summary>
+    /// <summary>The meta group's descriptor according to the local meta replica; null if this node has none.</summary>
     GroupDescriptor? Meta { get; }
 
     /// <summary>
@@ -27,8 +27,7 @@ internal interface IControlNode
     /// </summary>
     GroupDescriptor KnownMeta { get; }
 
-    /// <summary>The node whose replica leads the meta group, as this node's replica of it believes; null if
-    /// unknown.</summary>
+    /// <summary>The node that leads the meta group according to the local meta replica; null if unknown.</summary>
     NodeName? MetaLeader { get; }
 
     /// <summary>
@@ -36,14 +35,16 @@ internal interface IControlNode
     /// </summary>
     Task<IReadOnlyList<KeyValueEntry>?> ReadRowsAsync();
 
-    /// <summary>Asks the other members of the meta group whether this node's replica still leads them, as before a
-    /// read; false if they do not say so in time.</summary>
+    /// <summary>
+    /// Confirms with the other members that this node still leads the meta group, as for a linearizable read. Returns
+    /// false if they do not confirm in time.
+    /// </summary>
     Task<bool> ConfirmMetaAsync();
 
     /// <summary>Writes rows atomically; false unless the write is known to have succeeded.</summary>
     Task<bool> WriteRowsAsync(IReadOnlyList<WriteOperation> rows);
 
-    /// <summary>Sends at most once.</summary>
+    /// <summary>Sends a message without retrying; it may be lost.</summary>
     void Send(NodeName to, ControlMessage message);
 
     /// <summary>Starts work on the node's scheduler.</summary>
@@ -52,10 +53,10 @@ internal interface IControlNode
     /// <summary>Reports on the groups that this node leads.</summary>
     IReadOnlyList<GroupReport> LedGroups();
 
-    /// <summary>Replicas here that know no leader, and those of groups that are merged into others.</summary>
+    /// <summary>The local replicas that know no leader, or whose group has been merged into another.</summary>
     IReadOnlyList<ReplicaSighting> LeaderlessReplicas();
 
-    /// <summary>Why merges that were ordered here cannot go on.</summary>
+    /// <summary>The merges that this node was ordered to run but that cannot succeed, each with the reason.</summary>
     IReadOnlyList<MergeTrouble> MergeTroubles();
 
     /// <summary>Nodes that have asked this node to let them join.</summary>
@@ -70,7 +71,7 @@ internal interface IControlNode
     /// <summary>The highest <see cref="FeatureLevel"/> that this node knows.</summary>
     int KnownLevel { get; }
 
-    /// <summary>Records the cluster's level, which is -1 if it is not known yet.</summary>
+    /// <summary>Records the cluster's feature level, which is -1 if it is not known yet.</summary>
     void LearnLevel(int level);
 
     /// <summary>Applies changes to the cluster map.</summary>

@@ -19,7 +19,7 @@ internal interface IMergeNode
     /// </summary>
     Task<MergeCut> CutAsync(MergeOrder order);
 
-    /// <summary>Sends at most once.</summary>
+    /// <summary>Sends a message without retrying; it may be lost.</summary>
     void Send(NodeName to, ControlMessage message);
 }
 
@@ -29,7 +29,7 @@ internal interface IMergeNode
 /// </summary>
 internal sealed class MergeCourier(IMergeNode node)
 {
-    // A shipment is dropped if its order is not repeated within this time.
+    // A shipment (the content being sent) is discarded unless the controller repeats its order within this time.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TroubleAge = TimeSpan.FromMinutes(1);
 
@@ -40,7 +40,7 @@ internal sealed class MergeCourier(IMergeNode node)
     private Shipment? _shipment;
     private bool _isCutting;
 
-    /// <summary>Why merges that were ordered here cannot go on.</summary>
+    /// <summary>The merges that this node was ordered to run but that cannot succeed, each with the reason.</summary>
     public IReadOnlyList<MergeTrouble> Troubles
     {
         get
@@ -75,7 +75,7 @@ internal sealed class MergeCourier(IMergeNode node)
         {
             if (_isCutting) return "the content for an earlier order is still being encoded";
             if (_shipment is { } known && known.Merge == order.Merge) return GoOn(known, order);
-            // Merges run one after the other: an older one is over.
+            // Merges run one at a time, so an order with a lower merge id is for a merge that has already ended.
             if (_shipment is { } other && other.Merge > order.Merge) return $"{other.Merge} is under way here";
             _isCutting = true;
         }
@@ -102,7 +102,7 @@ internal sealed class MergeCourier(IMergeNode node)
         }
     }
 
-    /// <summary>Takes the answer to a chunk.</summary>
+    /// <summary>Handles the target's reply to a chunk.</summary>
     public void Receive(MergeReply reply)
     {
         lock (_lock)

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// The cluster's <see cref="FeatureLevel"/>: it rises only when every node says that it knows the next one.
+/// The cluster's <see cref="FeatureLevel"/>, which is raised only when every node reports support for the new level.
 /// </content>
 internal sealed partial class MetaRegistry
 {

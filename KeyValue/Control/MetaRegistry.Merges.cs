@@ -28,7 +28,10 @@ internal sealed class MergeEntry(PlannedMerge row)
 /// <content>Unfinished merges, and groups that were merged away.</content>
 internal sealed partial class MetaRegistry
 {
-    /// <summary>For this long after a merge fails, a retry is told why instead of starting another merge.</summary>
+    /// <summary>
+    /// For this long after a merge fails, a repeated request gets the reason for the failure and does not start a new
+    /// merge.
+    /// </summary>
     private static readonly TimeSpan FailureAge = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<MergeId, MergeEntry> _merges = [];
@@ -50,7 +53,7 @@ internal sealed partial class MetaRegistry
         return null;
     }
 
-    /// <summary>The group into which this one was merged; null if it was not merged.</summary>
+    /// <summary>The group into which the given group was merged; null if it was not merged.</summary>
     public GroupId? MergedInto(GroupId group) => _merged.TryGetValue(group, out GroupId into) ? into : null;
 
     /// <summary>Plans a merge of two neighbours. Neither may be part of another merge.</summary>
@@ -75,7 +78,7 @@ internal sealed partial class MetaRegistry
         _unwritten.Add(MetaRows.Put(entry.Row));
     }
 
-    /// <summary>The target reported that it has taken the source.</summary>
+    /// <summary>Completes a merge after the target has reported that it took over the source.</summary>
     public void FinishMerge(MergeEntry entry)
     {
         (MergeId id, GroupId source, GroupId target) = (entry.Row.Id, entry.Row.Source, entry.Row.Target);

@@ -42,14 +42,14 @@ internal sealed partial class MetaRegistry
 
     public ulong Revision { get; private set; }
 
-    /// <summary>The part of the cluster map that nodes may be told.</summary>
+    /// <summary>The durable view of the cluster map, which is safe to send to nodes.</summary>
     public DurableMap Durable { get; }
 
     public bool IsBalanceOn { get; private set; }
 
     public uint NextGroup { get; private set; }
 
-    /// <summary>Reports of groups that were refused because a newer one is known.</summary>
+    /// <summary>How many group reports were ignored because the controller had newer information.</summary>
     public long StaleReports { get; private set; }
 
     public IReadOnlyDictionary<NodeName, NodeEntry> Nodes => _nodes;
@@ -97,7 +97,7 @@ internal sealed partial class MetaRegistry
         if (_groups[group].Move is not null) SetMove(group, null);
     }
 
-    /// <summary>A number that no group ever had.</summary>
+    /// <summary>Allocates a group id that has never been used.</summary>
     public GroupId TakeGroupId()
     {
         var taken = new GroupId(NextGroup);
@@ -107,8 +107,8 @@ internal sealed partial class MetaRegistry
     }
 
     /// <summary>
-    /// Records an ordered split, durably for the next controller. It counts as under way until the child reports or, if
-    /// the order was lost or refused, until a timeout.
+    /// Records that a split was ordered, in a row that the next controller can read. The split counts as in progress
+    /// until the new group reports, or until a timeout if the order was lost or refused.
     /// </summary>
     public void NoteSplit(GroupId parent, GroupId child, TimeSpan now)
     {
@@ -128,7 +128,7 @@ internal sealed partial class MetaRegistry
         return [.. _splitting.Values.Select(split => split.Parent)];
     }
 
-    /// <summary>Hands over the changes of rows that are not written yet.</summary>
+    /// <summary>Returns the row changes that still have to be written, and clears the list.</summary>
     public IReadOnlyList<WriteOperation> TakeUnwritten()
     {
         WriteOperation[] taken = [.. _unwritten];
@@ -143,7 +143,7 @@ internal sealed partial class MetaRegistry
         if (_levelRevision <= revision) _durableLevel = Level;
     }
 
-    /// <summary>Takes in what a node reports; false if the node is not of this cluster.</summary>
+    /// <summary>Applies a node's report; false if the node does not belong to this cluster.</summary>
     public bool Take(NodeName from, NodeReport report, TimeSpan now)
     {
         if (!_nodes.TryGetValue(from, out NodeEntry? node)) return false;
@@ -185,8 +185,8 @@ internal sealed partial class MetaRegistry
         [.. _groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
 
     /// <summary>
-    /// Whether the controller still waits for a first report. Each node, including a new one, gets a timeout to send
-    /// it.
+    /// Whether the controller is still waiting for some node's first report. It waits a limited time for each node,
+    /// including nodes that have just joined.
     /// </summary>
     public bool IsListening(TimeSpan now) => _nodes.Values.Any(node => !node.HasReported
         && node.Row.Intent != NodeIntent.Removed && now - node.HeardAt < _options.SuspectAfter);
@@ -219,8 +219,9 @@ internal sealed partial class MetaRegistry
     }
 
     /// <summary>
-    /// Whether every key is in a known group. Until a split-off group reports, no node is known to be empty, because
-    /// that group has replicas wherever its parent had them.
+    /// Whether the known groups cover the whole key space. A gap means that a newly split-off group has not reported
+    /// yet. That group has replicas wherever its parent had them, so until it reports, no node can be assumed to be
+    /// empty.
     /// </summary>
     public bool CoversAllKeys()
     {

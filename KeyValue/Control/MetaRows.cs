@@ -68,10 +68,10 @@ internal static class MetaRows
     }
 
     /// <summary>
-    /// The row of a merged group, which is kept for ever. Only this row can tell a node that returns after a long time
-    /// that its replica's group is gone. An unknown group id proves nothing: a split-off group may take weeks to
-    /// report, and until then its parent may still be listed with all the keys. Each merge costs 12 to 16 bytes here,
-    /// and 2 to 10 bytes in the map that a new controller sends to every node.
+    /// The tombstone row of a merged group, which is kept for ever. It is the only way to tell a long-absent node that
+    /// its replica's group no longer exists. The controller cannot infer this from an unknown group id, because a
+    /// split-off group may take weeks to report, and until then its parent may still be listed with all the keys. Each
+    /// merge costs 12 to 16 bytes here, and 2 to 10 bytes in the map that a new controller sends to every node.
     /// </summary>
     public static WriteOperation Put(MergedGroup merged)
     {
@@ -287,13 +287,13 @@ internal sealed class MetaState
     /// <summary>For each group that was merged away, the group that took it over.</summary>
     public SortedDictionary<GroupId, GroupId> Merged { get; } = [];
 
-    /// <summary>No merge ever had this id or a higher one.</summary>
+    /// <summary>The next merge id. It is higher than every id used so far.</summary>
     public ulong NextMerge { get; set; } = 1;
 
-    /// <summary>For each ordered split, the parent by the child's id.</summary>
+    /// <summary>Maps the new group of each ordered split to its parent.</summary>
     public SortedDictionary<GroupId, GroupId> Splits { get; } = [];
 
-    /// <summary>No group ever had this number or a higher one.</summary>
+    /// <summary>The next group id. It is higher than every id used so far.</summary>
     public uint NextGroup { get; set; }
 
     public bool IsBalanceOn { get; set; } = true;

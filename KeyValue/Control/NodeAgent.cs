@@ -41,7 +41,7 @@ internal sealed class NodeAgent
         _heardAt = node.Now;
     }
 
-    /// <summary>The meta group, as far as this node has heard.</summary>
+    /// <summary>The latest descriptor of the meta group that this node has received.</summary>
     public GroupDescriptor Meta
     {
         get
@@ -50,7 +50,7 @@ internal sealed class NodeAgent
         }
     }
 
-    /// <summary>The term of the latest controller that this node has heard. It ignores earlier ones.</summary>
+    /// <summary>The highest controller term that this node has seen. Orders from earlier terms are ignored.</summary>
     public Term ControllerTerm
     {
         get
@@ -59,14 +59,14 @@ internal sealed class NodeAgent
         }
     }
 
-    /// <summary>A group has changed: the controller should hear of it soon.</summary>
+    /// <summary>Records that a group has changed, so that the next report is sent early.</summary>
     public void NoteChange()
     {
         lock (_lock) _hasNews = true;
     }
 
     /// <summary>Asks the controller for the latest cluster map without waiting for the next regular report.</summary>
-    /// <returns>The number of the report that asks, for <see cref="HasAnswered"/>.</returns>
+    /// <returns>The number of the report that serves as the request; pass it to <see cref="HasAnswered"/>.</returns>
     public ulong Ask()
     {
         lock (_lock)
@@ -76,7 +76,10 @@ internal sealed class NodeAgent
         }
     }
 
-    /// <summary>Whether this node's map is at least as new as the controller's was when that report arrived.</summary>
+    /// <summary>
+    /// Whether the controller has answered the given report. If so, this node's cluster map is at least as new as the
+    /// controller's map was when the report arrived.
+    /// </summary>
     public bool HasAnswered(ulong report)
     {
         lock (_lock) return _acknowledged >= report;
@@ -100,7 +103,7 @@ internal sealed class NodeAgent
         _node.Send(to, report);
     }
 
-    /// <summary>Takes the controller's answer.</summary>
+    /// <summary>Handles the controller's answer to a report.</summary>
     public void Receive(NodeName from, Orders orders)
     {
         lock (_lock)
@@ -135,7 +138,7 @@ internal sealed class NodeAgent
         {
             TakeMeta(redirect.Meta);
             if (from != _controllerNode) return;
-            // A node without a meta replica knows no leader, only the members that may know it.
+            // A sender without a meta replica cannot name the leader. In that case, ask a member of the meta group.
             bool mayLead = _meta.Replicas.Any(replica => replica.Node == from);
             NodeName next = redirect.Leader ?? (mayLead ? from : _meta.Replicas[0].Node);
             if (next == from) return;
@@ -169,8 +172,8 @@ internal sealed class NodeAgent
     }
 
     /// <summary>
-    /// Uses the leader that the local meta replica knows. Without one, tries the next node after a while without
-    /// answers.
+    /// Chooses the node to report to: the leader according to the local meta replica. If no leader is known, it moves
+    /// on to the next node whenever reports go unanswered for a while.
     /// </summary>
     private void FindController(TimeSpan now)
     {

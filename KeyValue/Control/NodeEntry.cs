@@ -6,7 +6,8 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
     public NodeRow Row { get; set; } = row;
 
     /// <summary>
-    /// When the node last reported. Before its first report, when the controller started or the node joined.
+    /// When the node last reported. Until its first report, this is the time at which the controller started or the
+    /// node joined.
     /// </summary>
     public TimeSpan HeardAt { get; set; } = now;
 
@@ -22,6 +23,6 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 
     public MapRevision Map { get; set; }
 
-    /// <summary>The highest <see cref="FeatureLevel"/> that it knows.</summary>
+    /// <summary>The highest <see cref="FeatureLevel"/> that the node supports.</summary>
     public int Level { get; set; }
 }

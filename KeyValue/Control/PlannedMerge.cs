@@ -17,17 +17,18 @@ internal enum MergePhase : byte
 
 /// <summary>A merge, which is stored durably until it ends.</summary>
 /// <param name="Id">Never used twice.</param>
-/// <param name="Source">The group that ends.</param>
-/// <param name="Target">Its neighbour, which takes all it has.</param>
+/// <param name="Source">The group that ceases to exist.</param>
+/// <param name="Target">The neighbouring group that takes over the source's range and content.</param>
 /// <param name="RangeVersion">The source's range version. The merge is void if it changes.</param>
-/// <param name="IsAsked">An administrator asked for it.</param>
-/// <param name="Reason">Why it began, in words.</param>
-/// <param name="Problem">Why it is given up; empty while it is not.</param>
+/// <param name="IsAsked">Whether an administrator requested the merge.</param>
+/// <param name="Reason">Why the merge was started.</param>
+/// <param name="Problem">Why the merge is being abandoned; otherwise empty.</param>
 internal sealed record PlannedMerge(MergeId Id, GroupId Source, GroupId Target, ulong RangeVersion, bool IsAsked,
     string Reason, MergePhase Phase = MergePhase.Running, string Problem = "")
 {
     /// <summary>
-    /// Whether the merge still ties up a group. The target is free once it has abandoned; the source must still thaw.
+    /// Whether a group is still involved in the merge. The target is released as soon as it has abandoned the merge,
+    /// but the source stays involved until it is unfrozen.
     /// </summary>
     public bool Concerns(GroupId group) =>
         group == Source || (group == Target && Phase != MergePhase.Abandoned);

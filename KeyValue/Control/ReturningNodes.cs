@@ -3,14 +3,16 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Decides about known nodes that return with a different disk, either replaced or after losing theirs. This node may
-/// not have heard of a recent replacement yet, so it asks the controller before refusing. Thread-safe.
+/// Decides whether a known node may rejoin with a different disk. It may if an administrator has replaced it, but not
+/// if it has merely lost its disk. The local node may not know of a recent replacement yet, so it asks the controller
+/// before refusing. Thread-safe.
 /// </summary>
 /// <param name="find">Finds a node's row in this node's copy of the cluster map.</param>
 internal sealed class ReturningNodes(NodeAgent agent, Func<NodeName, NodeRow?> find)
 {
     /// <summary>
-    /// How long to wait for the controller. Without one the node cannot be admitted, and it must be told why.
+    /// How long to wait for the controller. Without a controller the returning node cannot be admitted, so after this
+    /// time it is refused and told why.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -20,8 +22,8 @@ internal sealed class ReturningNodes(NodeAgent agent, Func<NodeName, NodeRow?> f
     private readonly Dictionary<NodeName, (StoreId Store, ulong Report, TimeSpan Since)> _asked = [];
 
     /// <summary>
-    /// Whether a node was replaced and may come with another disk. Null while the controller is being asked; the node
-    /// repeats its hello meanwhile.
+    /// Whether a node was replaced and may therefore rejoin with a new disk. Null while the controller's answer is
+    /// pending; the returning node keeps sending hello messages meanwhile.
     /// </summary>
     public bool? WasReplaced(FormationNode node, TimeSpan now)
     {

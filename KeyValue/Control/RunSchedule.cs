@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Decides when the controller runs: once per interval, sooner after news, and less often after each failure. The
+/// Decides when the controller runs: once per interval, sooner after a change, and less often after each failure. The
 /// caller holds the controller's lock.
 /// </summary>
 internal sealed class RunSchedule(TimeSpan interval)
