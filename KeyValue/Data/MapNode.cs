@@ -6,14 +6,17 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A node of an <see cref="OrderedMap"/>, with sorted keys. For each key it caches the eight bytes after the node's
-/// common prefix as a big-endian number, so most comparisons need not load the key.
+/// A node of an <see cref="OrderedMap"/>, with sorted keys. The leading bytes that all its keys have in common are the
+/// "shared" bytes. For each key, the node caches the next eight bytes as a big-endian number, called the key's
+/// "prefix", so most comparisons need not load the key.
 /// </summary>
 internal abstract class MapNode(long stamp)
 {
     public const int Capacity = 64;
 
-    /// <summary>A node with fewer keys is merged with a neighbour if the two fit well into one.</summary>
+    /// <summary>
+    /// A node with fewer keys than this is merged with a neighbour, if the merged node would have room to spare.
+    /// </summary>
     public const int MergeBelow = Capacity / 4;
 
     /// <summary>
@@ -27,8 +30,10 @@ internal abstract class MapNode(long stamp)
     private const int PrefixBytes = 8;
     private const int HeadBytes = 24;
 
-    /// <summary>Invariant: a map changes only nodes that carry its own present stamp; all others belong to snapshots
-    /// too.</summary>
+    /// <summary>
+    /// The copy-on-write generation of this node. Invariant: a map modifies only nodes whose stamp equals the map's
+    /// current stamp. All other nodes may be shared with snapshots.
+    /// </summary>
     public readonly long Stamp = stamp;
 
     public int Count;
@@ -37,8 +42,8 @@ internal abstract class MapNode(long stamp)
     public long Bytes;
 
     /// <summary>
-    /// Invariant: no row in or below this node has an earlier deadline. This is only a lower bound: after a row is
-    /// overwritten or removed, it stays until the next search for due rows.
+    /// Invariant: no row in or below this node has an earlier deadline. This is only a lower bound: when a row is
+    /// overwritten or removed, the value is not updated until the next search for expired rows.
     /// </summary>
     public long EarliestDeadline = long.MaxValue;
 
@@ -49,8 +54,9 @@ internal abstract class MapNode(long stamp)
     private PrefixArray _prefixes;
 
     /// <summary>
-    /// The eight bytes after each prefix. Only nodes in which two keys had the same prefix have them, such as nodes with
-    /// keys of several tables. Invariant: <c>_nextPrefixes[i] == NextPrefixOf(Keys[i])</c>.
+    /// The eight bytes that follow each key's prefix. The array is allocated only once two keys have the same prefix,
+    /// for example when the node holds keys of several tables. Invariant:
+    /// <c>_nextPrefixes[i] == NextPrefixOf(Keys[i])</c>.
     /// </summary>
     private ulong[]? _nextPrefixes;
 
@@ -59,7 +65,7 @@ internal abstract class MapNode(long stamp)
     /// <summary>Invariant: item i is the length of key i after the shared bytes, capped at 255.</summary>
     private RestArray _rests;
 
-    /// <summary>Invariant: the shared bytes, as far as they fit.</summary>
+    /// <summary>Invariant: holds a copy of the shared bytes, truncated to the size of this array.</summary>
     private HeadArray _head;
 
     public Span<byte[]> Keys => _keys;
@@ -70,7 +76,7 @@ internal abstract class MapNode(long stamp)
     /// <summary>Whether nothing is stored in or below this node.</summary>
     public abstract bool IsEmpty { get; }
 
-    /// <summary>A node with the same content that the map with this stamp may change.</summary>
+    /// <summary>Creates a writable copy of this node for the map with the given stamp.</summary>
     public abstract MapNode CopyFor(long stamp);
 
     /// <summary>The index of a key, or -1.</summary>
@@ -89,8 +95,8 @@ internal abstract class MapNode(long stamp)
     }
 
     /// <summary>
-    /// Compares with the key at an index whose cached bytes are known to match. A key that is fully cached in the node is
-    /// not loaded.
+    /// Whether the given key equals the key at an index. Their cached bytes must already be known to match. The stored
+    /// key is not loaded if the cached bytes cover all of it.
     /// </summary>
     private bool IsKey(int at, ReadOnlySpan<byte> key)
     {
@@ -103,8 +109,8 @@ internal abstract class MapNode(long stamp)
     private ReadOnlySpan<byte> Head => ((ReadOnlySpan<byte>)_head)[..Math.Min(_shared, HeadBytes)];
 
     /// <summary>
-    /// The index of the first key not below (or, with <paramref name="afterEqual"/>, above) the given one; Count if
-    /// none.
+    /// The index of the first key that is greater than or equal to the given key, or Count if there is none. With
+    /// <paramref name="afterEqual"/>, the key must be strictly greater.
     /// </summary>
     public int Bound(ReadOnlySpan<byte> key, bool afterEqual)
     {
@@ -131,7 +137,7 @@ internal abstract class MapNode(long stamp)
         MapWarmer.Fetch(ref _nextPrefixes, sizeof(ulong));
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Inline arrays cost a call each until this is optimised.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Unoptimised, every inline array access is a call.
     protected void InsertKey(int at, byte[] key)
     {
         int common = _shared == 0 ? 0 : key.AsSpan().CommonPrefixLength(Keys[0].AsSpan(0, _shared));
@@ -166,7 +172,7 @@ internal abstract class MapNode(long stamp)
         Share();
     }
 
-    /// <summary>Adds keys above all present ones.</summary>
+    /// <summary>Appends keys, which must be greater than all existing keys.</summary>
     protected void AddKeys(ReadOnlySpan<byte[]> keys)
     {
         keys.CopyTo(Keys[Count..]);
@@ -185,7 +191,7 @@ internal abstract class MapNode(long stamp)
         _shared = source._shared;
     }
 
-    /// <summary>Recomputes the length of the keys' common start and, if it changed, the cached prefixes.</summary>
+    /// <summary>Recomputes the number of shared bytes, and rebuilds the cached prefixes if it has changed.</summary>
     public void Share()
     {
         int shared = SharedLength();
@@ -216,7 +222,9 @@ internal abstract class MapNode(long stamp)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong NextPrefixOf(ReadOnlySpan<byte> key) => PrefixOf(key, Math.Min(_shared + PrefixBytes, key.Length));
 
-    /// <summary>Skips the keys that have the same prefix as the given key but a lower next prefix.</summary>
+    /// <summary>
+    /// Among the keys with the same prefix as the given key, skips those whose next eight bytes are lower.
+    /// </summary>
     private int SkipLowerNextPrefixes(ReadOnlySpan<byte> key, ulong prefix, int low)
     {
         if (_nextPrefixes is not { } nextPrefixes) return low;
@@ -346,8 +354,8 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     private long[]? _deadlines;
 
     /// <summary>
-    /// Invariant: bit i is set only if value i was made by the map that owns this leaf since its last snapshot, so that
-    /// no one else can see it and it may be overwritten in place.
+    /// Marks the values that may be overwritten in place. Invariant: bit i is set only if the owning map allocated
+    /// value i after its last snapshot, so that nothing else can see the value.
     /// </summary>
     private ulong _ownValues;
 
@@ -445,7 +453,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
 
     private int BytesAt(int at) => Keys[at].Length + Values[at].Length;
 
-    /// <summary>Some of the entries, in a leaf that no map may change; null if there are none.</summary>
+    /// <summary>Copies a range of entries into a new leaf that no map may modify; null if the range is empty.</summary>
     public MapLeaf? Part(int first, int end)
     {
         if (first == end) return null;
@@ -471,7 +479,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     /// <summary>How many rows have a deadline.</summary>
     public int DeadlineCount => _deadlines is null ? 0 : Count - _deadlines.AsSpan(0, Count).Count(0);
 
-    /// <summary>Finds the true earliest deadline.</summary>
+    /// <summary>Recomputes the exact earliest deadline from the rows.</summary>
     public void MeasureDeadlines()
     {
         long earliest = long.MaxValue;
@@ -529,8 +537,10 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 }
 
-/// <summary>Holds <c>Count + 1</c> children; key <c>i</c> is above all keys of child <c>i</c> and at most the first of
-/// child <c>i + 1</c>.</summary>
+/// <summary>
+/// An inner node with <c>Count + 1</c> children. Key <c>i</c> is greater than all keys of child <c>i</c>, and less than
+/// or equal to the first key of child <c>i + 1</c>.
+/// </summary>
 internal sealed class MapBranch(long stamp) : MapNode(stamp)
 {
     private ChildArray _children;
@@ -586,8 +596,7 @@ internal sealed class MapBranch(long stamp) : MapNode(stamp)
     }
 
     /// <summary>
-    /// Drops a child that holds nothing any more; its neighbour takes over its part of the key space. There must be
-    /// another one.
+    /// Removes an empty child, whose neighbour takes over its key range. It must not be the only child.
     /// </summary>
     public void RemoveChild(int at)
     {

@@ -11,9 +11,9 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>
-    /// Moves all keys from <paramref name="key"/> on into a new map, which is returned. The two share all nodes but
-    /// those on the way to the key, until one of them writes to them. Only branches are visited, which is about one
-    /// node in sixty.
+    /// Moves all keys from <paramref name="key"/> onwards into a new map, and returns that map. Only the nodes on the
+    /// path to the key are rebuilt; the other nodes are reused, and copied on the first write. The method visits only
+    /// branches, which are about one node in sixty.
     /// </summary>
     public OrderedMap CutFrom(ReadOnlySpan<byte> key)
     {

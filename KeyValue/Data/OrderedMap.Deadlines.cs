@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// Rows with a deadline. Each node knows the earliest deadline below it, so finding those that are due looks at few
-/// others, and rows without one cost nothing.
+/// Rows with a deadline. Each node stores the earliest deadline in its subtree, so a search for expired rows skips most
+/// other rows. Rows without a deadline add no cost.
 /// </content>
 public sealed partial class OrderedMap
 {
@@ -17,12 +17,12 @@ public sealed partial class OrderedMap
     /// <summary>
     /// Collects, in key order, up to <paramref name="most"/> keys whose deadline is at or before the given time.
     /// </summary>
-    /// <param name="found">The arrays are the map's own.</param>
+    /// <param name="found">Receives the keys. They are the map's internal arrays, not copies.</param>
     internal void FindDue(long timeMilliseconds, int most, List<byte[]> found) =>
         FindDue(_root, timeMilliseconds, most, found);
 
     /// <summary>
-    /// Moves all deadlines, to another group's time. Only for a map that shares nothing with snapshots.
+    /// Shifts all deadlines to convert them to another group's time. The map must not share nodes with a snapshot.
     /// </summary>
     internal void ShiftDeadlines(long byMilliseconds) => ShiftDeadlines(_root, byMilliseconds);
 

@@ -45,7 +45,7 @@ public sealed partial class OrderedMap
         return height;
     }
 
-    /// <summary>Merges two trees into one or two nodes, which are as high as the higher tree.</summary>
+    /// <summary>Merges two trees into one or two subtrees with the height of the taller tree.</summary>
     private Merged MergeTrees(MapNode left, int leftHeight, MapNode right, int rightHeight, byte[] separator)
     {
         if (leftHeight == 0 && rightHeight == 0) return MergeLeaves((MapLeaf)left, (MapLeaf)right, separator);

@@ -3,7 +3,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Measures sizes and positions, to find the middle of a map.</content>
 public sealed partial class OrderedMap
 {
-    /// <summary>Bytes of the keys and values below a key.</summary>
+    /// <summary>The total size of the keys and values of all entries that sort before a key.</summary>
     internal long BytesBelow(ReadOnlySpan<byte> key)
     {
         long bytes = 0;
@@ -18,7 +18,7 @@ public sealed partial class OrderedMap
         return bytes + leaf.BytesOf(0, leaf.Bound(key, afterEqual: false));
     }
 
-    /// <summary>The key at a position in sort order. The array is the map's own.</summary>
+    /// <summary>The key at a position in sort order. Returns the map's internal array, not a copy.</summary>
     /// <param name="place">From 0 to <see cref="Count"/> - 1.</param>
     internal byte[] KeyAt(int place)
     {

@@ -35,8 +35,8 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>
-    /// A map with the content of a snapshot, which stays as it is: the two share all nodes until this one writes to
-    /// them. Takes constant time.
+    /// Creates a map from a snapshot in constant time. The snapshot is unaffected, because the map copies each shared
+    /// node before modifying it.
     /// </summary>
     public OrderedMap(OrderedMapSnapshot snapshot)
     {
@@ -61,12 +61,12 @@ public sealed partial class OrderedMap
     internal long NodesFound() => CountNodes(_root);
 
     /// <summary>
-    /// The value of a key. The array is the map's own: valid until the next write, and not to be changed.
+    /// Gets a key's value. The array is not a copy: it is valid until the next write and must not be modified.
     /// </summary>
     public bool TryGet(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] value) =>
         TryGet(_root, key, out value);
 
-    /// <summary>The value of a key, with its version and deadline. The array is the map's own.</summary>
+    /// <summary>Gets a key's value, version and deadline. The array is not a copy.</summary>
     internal bool TryGet(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] value, out RowMark mark)
     {
         MapLeaf leaf = LeafOf(key);
@@ -76,7 +76,7 @@ public sealed partial class OrderedMap
         return found >= 0;
     }
 
-    /// <summary>Sets a key's value; true if the key is new. Both are copied.</summary>
+    /// <summary>Sets a key's value; true if the key is new. The key and the value are copied.</summary>
     public bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Set(key, value, default);
 
     /// <inheritdoc cref="Set(ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
@@ -125,7 +125,8 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>
-    /// An immutable view of the map as it is now. Takes constant time; later writes copy each node they change once.
+    /// Returns an immutable view of the map in constant time. Afterwards, each node is copied the first time that a
+    /// write modifies it.
     /// </summary>
     public OrderedMapSnapshot Snapshot()
     {
@@ -159,7 +160,7 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>Adds a key without a search, if it is above all others and the last leaf has room.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // New processes need it most, to load their rows.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Hot at startup, while the process loads its rows.
     private bool TryAddLast(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
     {
         MapPath path = default;
@@ -180,8 +181,8 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>
-    /// Descends to the leaf a key belongs in, copying what snapshots share. Full branches are split on the way, so that
-    /// a leaf's parent always has room for one more child.
+    /// Descends to the leaf for a key, copying any node on the path that is shared with a snapshot. Full branches are
+    /// split on the way, so that a leaf's parent always has room for one more child.
     /// </summary>
     /// <param name="path">Gets the branches above the leaf, root first.</param>
     /// <param name="isLast">Whether the leaf holds the greatest keys of the map.</param>
@@ -238,7 +239,7 @@ public sealed partial class OrderedMap
         _nodes++;
         if (isLast && at == leaf.Count)
         {
-            // Keys that arrive in ascending order leave full leaves behind.
+            // Start an empty leaf instead of splitting in half, so that ascending inserts produce full leaves.
             leaf.Share();
             leaf = new MapLeaf(_stamp);
             parent.InsertAfter(place, key, leaf);
@@ -272,7 +273,8 @@ public sealed partial class OrderedMap
 
     private void RemoveEmpty(MapBranch branch, int place)
     {
-        // Keep an only child. Its parent is now empty too, and is removed one level up or when the root collapses.
+        // Do not remove a branch's last child. The branch now counts as empty too, and is removed by its own parent or
+        // when the root collapses.
         if (branch.Count == 0) return;
         for (MapNode node = branch.Children[place]; ; node = ((MapBranch)node).Children[0])
         {
@@ -282,7 +284,7 @@ public sealed partial class OrderedMap
         branch.RemoveChild(place);
     }
 
-    /// <summary>Merges a child with the next one if both exist and fit well into one.</summary>
+    /// <summary>Merges a child with the next child, if both exist and the result has room to spare.</summary>
     private bool TryMerge(MapBranch branch, int place)
     {
         if (place < 0 || place == branch.Count) return false;

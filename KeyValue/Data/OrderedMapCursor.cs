@@ -25,21 +25,21 @@ public sealed class OrderedMapCursor
         _version = live?.Version ?? 0;
     }
 
-    /// <summary>The key here. The array is the map's own and must not be changed.</summary>
-    /// <exception cref="InvalidOperationException">The cursor is at no entry.</exception>
+    /// <summary>The current key. The array is not a copy and must not be modified.</summary>
+    /// <exception cref="InvalidOperationException">The cursor is not positioned on an entry.</exception>
     public byte[] Key => Leaf.Keys[_at];
 
     /// <summary>
     /// The current value. The array is the map's own and must not be changed. In a live map it is valid until the next
     /// write.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The cursor is at no entry.</exception>
+    /// <exception cref="InvalidOperationException">The cursor is not positioned on an entry.</exception>
     public byte[] Value => Leaf.Values[_at];
 
     /// <summary>The current row's version and deadline.</summary>
     internal RowMark Mark => Leaf.MarkAt(_at);
 
-    private MapLeaf Leaf => _leaf ?? throw new InvalidOperationException("The cursor is at no entry.");
+    private MapLeaf Leaf => _leaf ?? throw new InvalidOperationException("The cursor is not on an entry.");
 
     public bool SeekFirst() => SeekAtOrAfter([]);
 

@@ -23,7 +23,9 @@ public sealed class OrderedMapSnapshot
 
     public int Count => Root.Entries;
 
-    /// <summary>Estimated heap use; shared with the map as long as it has not changed much.</summary>
+    /// <summary>
+    /// Estimated heap use. Most of this memory is shared with the live map until that map has changed substantially.
+    /// </summary>
     public long MemoryBytes => OrderedMap.MemoryBytesOf(Root, Nodes);
 
     /// <summary>The value of a key. The array must not be changed.</summary>
