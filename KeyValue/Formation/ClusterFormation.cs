@@ -6,22 +6,22 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Brings a node into its cluster. Nodes that belong to no cluster say hello to each other with their plans. The node
-/// whose name sorts first waits until all others have said hello with the same plan. Then it writes the formation
-/// record to its disk and sends it to the others, which write it to theirs. A node that comes later gets the record
-/// from any other. It is refused if the record names another disk for it.
+/// Forms a new cluster or joins an existing one. Nodes that belong to no cluster send each other hello messages with
+/// their plans (the configured nodes, groups and limits). The node whose name sorts first waits until all others have
+/// sent the same plan. It then persists the formation record and sends it to the others, which persist it too. A node
+/// that starts later can get the record from any member, but is refused if the record lists a different disk for it.
 /// </summary>
 /// <remarks>
-/// A node with a different plan counts as missing. The majority wins: a node gives up if another plan is held by most
-/// of the nodes that this other plan names. Half of them are enough if they include that plan's first node and the
-/// node's own plan can no longer get a majority. Otherwise it waits for the node with the different plan. A node that
-/// joins an existing cluster has no plan of its own. It takes the record that it is sent, which happens once the
-/// cluster counts it as a member. With <paramref name="joinsIfFormed"/>, plans matter only until the cluster has
-/// formed; after that, a node joins whatever its plan says.
+/// A peer with a different plan counts as missing, and this node normally keeps waiting for it. This node gives up only
+/// if it is outvoted, which means that a majority of the nodes listed in the other plan have that plan. Exactly half is
+/// enough if that half includes the other plan's first node and this node's plan can no longer get a majority. A node
+/// that joins an existing cluster has no plan of its own. Once the cluster has admitted it as a member, it is sent the
+/// record and accepts it. With <paramref name="joinsIfFormed"/>, plans are compared only until the cluster has formed;
+/// after that, a node can join regardless of its plan.
 /// </remarks>
 /// <param name="wasReplaced">
-/// Says whether a member that comes with another disk was replaced by an administrator, so that it may have that disk.
-/// Returns null while the controller is being asked; the node will say hello again.
+/// Returns whether an administrator has replaced a member, which allows it to return with a different disk. Returns
+/// null while the controller's answer is pending; the member will send another hello.
 /// </param>
 internal sealed class ClusterFormation(
     NodeName self, FormationPlan plan, bool joins, bool joinsIfFormed, INodeStorage storage, INetwork network,
@@ -61,7 +61,7 @@ internal sealed class ClusterFormation(
         }
     }
 
-    /// <summary>Nodes that want to join, each with the store that it named last.</summary>
+    /// <summary>The nodes that want to join, each with the store id from its latest hello.</summary>
     public IReadOnlyList<FormationNode> Joining
     {
         get
@@ -70,7 +70,7 @@ internal sealed class ClusterFormation(
         }
     }
 
-    /// <summary>The cluster's members have changed.</summary>
+    /// <summary>Adopts a new record after the cluster's members have changed.</summary>
     public void Update(FormationRecord record)
     {
         lock (_lock)
@@ -109,7 +109,7 @@ internal sealed class ClusterFormation(
         SayHello(plan.Nodes.Where(peer => peer != self));
     }
 
-    /// <summary>Takes a formation frame; a damaged one is logged and dropped.</summary>
+    /// <summary>Handles a formation frame. A damaged frame is logged and dropped.</summary>
     public void Receive(ReadOnlySpan<byte> frame)
     {
         // A node that was refused answers nobody.
@@ -177,12 +177,12 @@ internal sealed class ClusterFormation(
                 && d.Value.Plan.DifferenceTo(theirs) is null).Select(d => d.Key)];
             mayStillAgree = 2 * plan.Nodes.Count(node => !_different.ContainsKey(node)) > plan.Nodes.Count;
         }
-        // Half of the nodes decide only if this node's own plan cannot get a majority any more.
+        // The other plan wins with a majority. It can win a tie only if this node's plan cannot get a majority.
         bool decides = 2 * holders.Length > theirs.Nodes.Count
             || (2 * holders.Length == theirs.Nodes.Count && holders.Contains(theirs.Nodes[0]) && !mayStillAgree);
         // Nodes that are not in this node's plan cannot make it give up.
         if (!decides || !holders.Any(plan.Nodes.Contains)) return;
-        // The others learn from this hello why the node is missing. It may not have said hello before.
+        // Send a last hello, so that the others can see why this node is missing. It may not have sent one yet.
         SayHello(plan.Nodes.Where(node => node != self));
         _formed.TrySetException(new FormationException($"{self} is configured differently from "
             + $"{string.Join(", ", holders)}: "
@@ -206,13 +206,13 @@ internal sealed class ClusterFormation(
         if (mayJoin == false)
             Refuse(hello.From, $"{hello.From} has an empty or foreign data directory (store {hello.Store}); cluster "
                 + $"{record.Cluster} knows it with store {expected}. "
-                + "It must not vote as if it had not lost its disk. Put its data directory back; if that is lost, say "
+                + "It must not vote without its earlier data. Put its data directory back; if that is lost, say "
                 + $"'node replace {hello.From}' to the cluster and start it again when that is done.");
     }
 
     /// <summary>
-    /// Whether a non-member wants to join. That is so if its own plan does not name it, if it is a founding node that
-    /// was later removed, or if plans no longer matter.
+    /// Whether a non-member's hello is a request to join. It is if the sender is not listed in its own plan, if the
+    /// sender is a founding node that was later removed, or if joinsIfFormed is set.
     /// </summary>
     private bool IsJoining(FormationRecord record, FormationHello hello) =>
         joinsIfFormed || record.Nodes.Any(node => node.Name == hello.From)
@@ -248,7 +248,7 @@ internal sealed class ClusterFormation(
 
     private void HandleDecided(FormationDecided decided)
     {
-        // The first new group is a fact about the node that sent the record, not about this one.
+        // FirstNewGroup describes the sender's disk and does not apply to this node.
         FormationRecord record = FormationRecord.Decode(decided.Record) with { FirstNewGroup = null };
         lock (_lock)
         {
@@ -269,7 +269,7 @@ internal sealed class ClusterFormation(
 
     private void HandleRefused(FormationRefused refused)
     {
-        // Only the nodes of its plan can refuse a node.
+        // Ignore refusals from nodes that are not in this node's plan.
         if (!plan.Nodes.Contains(refused.From)) return;
         lock (_lock)
         {
@@ -296,8 +296,8 @@ internal sealed class ClusterFormation(
         }
         lock (_lock) _record = record;
         FormationLog.Formed(logger, self, record.Cluster, record.Nodes.Count, record.Groups.Count);
-        // The node that formed the cluster tells the others. Its replacement must not, because some may have left
-        // since.
+        // The node that formed the cluster sends the record to the other founders. A later replacement with the same
+        // name must not do so, because some founders may have left the cluster by then.
         if (record.Nodes[0] == new FormationNode(self, storage.StoreId))
         {
             byte[] decided = new FormationDecided(self, storage.StoreId, record.Encode()).Encode();
@@ -316,8 +316,8 @@ internal sealed class ClusterFormation(
             throw new FormationException($"{origin} with store {store} for {self}, but its data directory is store "
                 + $"{storage.StoreId}: it belongs to another node or cluster. Give each node its own directory back.");
         if (!joins && !(isHeard && joinsIfFormed) && record.Plan().DifferenceTo(plan) is { } difference)
-            throw new FormationException($"{origin} with a different configuration: {difference}. What a cluster was "
-                + "formed with cannot change; start it with the same nodes, groups and limits.");
+            throw new FormationException($"{origin} with a different configuration: {difference}. A cluster's initial "
+                + "settings cannot change; start it with the same nodes, groups and limits.");
     }
 
     private void SayHello(IEnumerable<NodeName> peers)

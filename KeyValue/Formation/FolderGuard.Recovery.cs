@@ -2,14 +2,16 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Letting the last node of a cluster start, and stopping the nodes that a recovery has expelled.</content>
+/// <content>Lets a cluster's last surviving node start, and stops the nodes that a recovery has expelled.</content>
 internal sealed partial class FolderGuard
 {
-    // When each expelled store was last told so. Guarded by the lock.
+    // When each expelled node was last notified of its expulsion, by store id. Guarded by the lock.
     private readonly Dictionary<StoreId, TimeSpan> _turnedAway = [];
 
-    /// <summary>Lets the node start even if no other node answers. It still exchanges messages of groups only with
-    /// nodes that have checked its folder.</summary>
+    /// <summary>
+    /// Lets the node start even if no other node answers. It still exchanges Raft messages only with nodes that have
+    /// checked its folder.
+    /// </summary>
     public void StopWaiting() => _peers.StopWaiting();
 
     /// <summary>Tells the sender of a frame to stop if it was expelled. The frame must then be ignored.</summary>
@@ -27,7 +29,7 @@ internal sealed partial class FolderGuard
         return true;
     }
 
-    /// <summary>Stops this node for good if it is the expelled one. Its data stays as it is.</summary>
+    /// <summary>Stops this node permanently if the message says that it was expelled. Its data is kept.</summary>
     public void Receive(FolderExpelled message)
     {
         lock (_lock)
@@ -35,7 +37,7 @@ internal sealed partial class FolderGuard
             if (message.Expelled != storage.StoreId || _record is null || _refusal is not null) return;
             _peers.SpeakWithNone();
             _refusal = $"{self} was expelled: {message.From} says that the cluster was recovered without it. Its " +
-                "data must not be used again. Move that away and start it empty: it then joins as a new node.";
+                "data must not be used again. Move the data away and restart the node: it then joins as a new node.";
         }
         _ = StopAsync(_refusal);
     }

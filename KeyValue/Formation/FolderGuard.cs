@@ -5,22 +5,30 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a node out of its cluster if its folder is an older copy, restored from a backup or from a snapshot of its
-/// machine. Such a node has forgotten its votes and the entries that it acknowledged. Thread-safe.
+/// Keeps a node out of its cluster if its folder (data directory) is an older copy, restored from a backup or a machine
+/// snapshot. Such a node has forgotten its votes and the entries that it acknowledged. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>Each opening of a folder begins a life, whose random id the folder records before it is announced. The node
-/// tells all others its lives and how much was written in each. They record the latest life at once, and its progress
-/// every few seconds. An older copy lacks that life or has written less in it. A node that notices this says so, and
-/// the node with the copy stops for good.</para>
-/// <para>A starting node waits until a majority of the nodes, including itself, has recorded its life. So among 2n + 1
-/// nodes, an older copy is found unless n others are down or never heard of the later life. A group can have a majority
-/// while the cluster has none. So the node also works with each node that recorded its life at least
-/// <paramref name="patience"/> ago. It exchanges no Raft messages with the rest, which may still object. If every group
-/// has one replica, the node starts after that time even without an answer, because no other node has its data.</para>
-/// <para>A new folder needs no check, and the only node of a cluster has nobody to ask. If other nodes have joined
-/// since its folder was copied, it stops when the first of them makes contact. Storage that does not report how much
-/// was written, such as a slot in a database, fences earlier openings itself. Idle nodes announce nothing.</para>
+/// <para>
+/// A "life" is the period from one opening of a folder to the next. Each life has a random id, which is stored in the
+/// folder before it is announced. A node announces its lives, and how much it wrote in each, to all its peers. They
+/// persist the latest life immediately, and the amount written every few seconds. An older copy either lacks that life
+/// or shows fewer writes in it. A peer that detects this tells the node, which then stops permanently.
+/// </para>
+/// <para>
+/// A starting node waits until a majority of the nodes, including itself, has recorded its new life. So among 2n + 1
+/// nodes, an older copy is detected unless n peers are down or never learned of the later life. However, a group can
+/// have a majority even when most of the cluster is down. To keep such a group available, the node also works with any
+/// peer that recorded the new life at least <paramref name="patience"/> ago. It exchanges no Raft messages with the
+/// other peers, which may still reject the folder. If every group has only one replica, the node starts after the same
+/// delay even without an answer, because no other node has its data.
+/// </para>
+/// <para>
+/// A new folder needs no check. A folder that lists no other members cannot be checked at startup. If it is a copy from
+/// before other nodes joined, the node stops when the first of them makes contact. Storage that does not report how
+/// much was written, such as a slot in a database, is not checked, because it does its own fencing of earlier openings.
+/// Idle nodes announce nothing.
+/// </para>
 /// </remarks>
 /// <param name="now">The time by the node's own clock.</param>
 /// <param name="newId">Random, never the same twice.</param>
@@ -44,7 +52,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     private bool _isTelling;
     private bool _isNoting;
 
-    // When this node last recorded what it had heard, and how much was written to its own folder by then.
+    // When this node last persisted its peers' lives, and how much had been written to its own folder by then.
     private (TimeSpan At, ulong? Written) _recorded;
 
     // Read from any thread.
@@ -53,7 +61,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// <summary>Raised once if this folder turns out to be an older copy. All replicas must then stop.</summary>
     public event Action<string>? Refused;
 
-    /// <summary>Why this folder must not be used any more; null while it may.</summary>
+    /// <summary>Why this folder must no longer be used; null if it is usable.</summary>
     public string? Refusal => _refusal;
 
     /// <summary>The nodes that have not yet recorded this folder's current life.</summary>
@@ -84,12 +92,14 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         lock (_lock) return _heard.IsDurable(store, life);
     }
 
-    /// <summary>Whether messages of groups may be exchanged with a node.</summary>
+    /// <summary>Whether Raft messages may be exchanged with a node.</summary>
     public bool SpeaksWith(NodeName node) => _peers.SpeaksWith(node);
 
-    /// <summary>Begins a life of the folder; completes when the node may take part.</summary>
-    /// <param name="isNew">Whether the folder was made in this life. One without a formation record may be older: a copy
-    /// made before the cluster formed has none.</param>
+    /// <summary>Starts a new life of the folder. Completes when the node may participate in the cluster.</summary>
+    /// <param name="isNew">
+    /// Whether the folder was created when it was opened this time. A missing formation record does not prove this,
+    /// because a copy made before the cluster formed also has no record.
+    /// </param>
     /// <exception cref="FormationException">The folder is an older copy.</exception>
     public async Task BeginAsync(FormationRecord record, bool isNew)
     {
@@ -163,7 +173,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         ulong written = 0;
         lock (_lock)
         {
-            // A node whose storage failed says nothing any more.
+            // A node that was refused, or whose storage has failed, no longer answers.
             if (_refusal is not null || storage.Failure is not null) return;
             if (told.Folder.Lives.Count == 0 || _record is null) return;
             peer = _peers.Find(told);
@@ -188,7 +198,8 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         {
             // Ignore a late answer about an earlier life.
             if (!_isTelling || _refusal is not null || answer.Life != _lives[^1].Id) return;
-            // A machine that was restored with its memory is in the same life, but has written less than it announced.
+            // Also compare the amounts written. A machine restored from a snapshot that includes its memory is still in
+            // the same life, but its folder holds less than it had announced to the peer.
             if (!answer.IsOlder && answer.Written <= storage.Written)
             {
                 if (_peers.Find(answer) is not { } peer) return;
@@ -198,7 +209,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             }
             _peers.SpeakWithNone();
             _refusal = $"{self} has an older copy of its data directory: {answer.From} knows that more was written to "
-                + "it. It must not vote or answer as if it had forgotten nothing. Put the latest data directory back; if "
+                + "it. It must not vote or answer requests with data missing. Put the latest data directory back; if "
                 + $"that is lost, say 'node replace {self}' to the cluster and start it again with an empty one when "
                 + "that is done.";
         }
@@ -206,7 +217,8 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     }
 
     /// <summary>
-    /// Notes that a node runs version 0.1.0. It records no lives, so messages to it need not wait for that.
+    /// Records that a peer runs version 0.1.0. That version does not track lives, so this node does not wait for its
+    /// confirmation.
     /// </summary>
     public void HearEarlierProgram(StoreId store)
     {
@@ -219,7 +231,9 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
     }
 
-    /// <summary>Takes a frame that came before this node takes part.</summary>
+    /// <summary>
+    /// Inspects a frame that arrives while this node is still waiting to start, to detect peers of version 0.1.0.
+    /// </summary>
     public void HearWhileWaiting(ReadOnlySpan<byte> frame)
     {
         if (LivenessFrame.IsLivenessFrame(frame) && LivenessFrame.TryDecode(frame, out LivenessFrame alive) == FrameStatus.Ok
@@ -229,12 +243,13 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// <summary>Answers a node that is not a known member.</summary>
     private void AnswerStranger(FolderTold told)
     {
-        // A removed node must be able to start, to learn of its removal. Its Raft messages are ignored here.
+        // Accept the folder: a removed node has to start before it can learn of its removal. This node ignores its Raft
+        // messages anyway.
         Answer(told.From, told.Folder.Present, written: 0, isOlder: false);
         byte[] frame;
         lock (_lock)
         {
-            // Two nodes that do not know each other must not answer each other for ever.
+            // Limit the rate, or two nodes that do not know each other would exchange announcements endlessly.
             if (!_hasAskedNobody || now() < _tellStrangerAt) return;
             _tellStrangerAt = now() + TellAgainAfter;
             frame = EncodeTold();
@@ -244,8 +259,9 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     }
 
     /// <summary>
-    /// Whether it is time to record the progress of the other folders. Only a node that has written something else does
-    /// so. Otherwise each record would count as progress, and idle nodes would keep writing for ever.
+    /// Whether it is time to persist how much the peers have written. This is skipped unless this node has written
+    /// other data since the last time. Otherwise the write itself would be new progress for the peers to persist, and
+    /// idle nodes would keep triggering each other's writes.
     /// </summary>
     private bool BeginRecordingProgress(TimeSpan time)
     {
@@ -278,7 +294,8 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             {
                 await writing;
             }
-            // The storage failed, or the node stops: both are reported elsewhere. Otherwise the peers ask again.
+            // A storage failure or a shutdown is reported elsewhere. After any other error, the peers' next
+            // announcements trigger a retry.
             catch (Exception failure) when (failure is IOException or InvalidOperationException)
             {
                 FolderLog.NotNoted(logger, failure, self, failure.Message);
@@ -308,7 +325,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             lock (_lock) writing = storage.RewriteFormationAsync(Encode());
             await writing;
         }
-        // The node has stopped even if the mark was not written.
+        // The node stays stopped even if the refusal could not be persisted.
         catch (Exception failure) when (failure is IOException or InvalidOperationException)
         {
             FolderLog.NotNoted(logger, failure, self, failure.Message);
@@ -316,7 +333,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         _accepted.TrySetException(new FormationException(refusal));
     }
 
-    /// <summary>Loads the state that the folder's earlier lives stored. The caller holds the lock.</summary>
+    /// <summary>Loads the lives and any refusal that earlier runs stored. The caller holds the lock.</summary>
     private void Remember()
     {
         if (storage.Formation is not { } bytes) return;

@@ -3,42 +3,44 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>One life of a node's folder: from one opening to the next.</summary>
-/// <param name="Id">A random id, so that an opened copy of the folder begins a different life.</param>
+/// <summary>One "life" of a node's folder (data directory): the period from one opening to the next.</summary>
+/// <param name="Id">A random id, so that a folder and its copy get different ids when they are opened.</param>
 /// <param name="Written">The folder's <see cref="INodeStorage.Written"/>. In its own history, it is the value when the
 /// life began. On other nodes, it is the latest value that was announced.</param>
 internal readonly record struct FolderLife(ulong Id, ulong Written);
 
 /// <summary>The lives of a node's folder, as the folder itself remembers them.</summary>
 /// <param name="Lives">Oldest first; the last one is the present one.</param>
-/// <param name="Written">How much is written now.</param>
+/// <param name="Written">How much has been written to the folder so far.</param>
 internal readonly record struct FolderHistory(IReadOnlyList<FolderLife> Lives, ulong Written)
 {
-    /// <summary>Older lives are forgotten.</summary>
+    /// <summary>The maximum number of lives to keep. The oldest are dropped first.</summary>
     public const int MostLives = 200;
 
     public ulong Present => Lives[^1].Id;
 
     /// <summary>
-    /// Whether this folder has everything that another node knows was written to it. An older copy either lacks that
-    /// life, or had less written by the end of it.
+    /// Whether this folder contains all the writes that a peer has recorded for it. An older copy either lacks the life
+    /// that the peer knows, or had fewer writes when that life ended.
     /// </summary>
     public bool Remembers(FolderLife known)
     {
-        // An announcement of the current life may arrive late, but no copy of the folder shares that life.
+        // For the current life, the amounts are not compared, because a delayed announcement may show too little. This
+        // is safe because a copy of the folder starts a different life when it is opened.
         if (known.Id == Present) return true;
         for (int i = 0; i + 1 < Lives.Count; i++)
             if (Lives[i].Id == known.Id) return known.Written <= Lives[i + 1].Written;
-        // The life may be forgotten here: it was long ago, or version 0.1.0 has used the folder since. Then it ended
-        // before the first life that is remembered. An older copy fails this test: each opening writes a batch, so a
-        // life that began after the copy was made has a higher number than the first life of the copy.
+        // The known life is not in the list. That is legitimate if it was dropped because of its age, or if version
+        // 0.1.0 has used the folder since. In both cases it ended before the first listed life began. An older copy
+        // fails this test: each opening writes a batch, so a life that began after the copy was made has a higher
+        // Written value than the copy's first life.
         return known.Written <= Lives[0].Written;
     }
 }
 
-/// <summary>The lives of folders that a node stores durably.</summary>
+/// <summary>The history that a node persists about its own folder and its peers' folders.</summary>
 /// <param name="Own">The lives of the node's own folder, oldest first.</param>
-/// <param name="Refusal">Why this folder must not be used any more; empty if it may.</param>
+/// <param name="Refusal">Why this folder must no longer be used; empty if it is usable.</param>
 /// <param name="Others">The latest life of each other member's folder.</param>
 internal sealed record FolderMemory(
     IReadOnlyList<FolderLife> Own, string Refusal, IReadOnlyDictionary<StoreId, FolderLife> Others)
@@ -65,7 +67,10 @@ internal sealed record FolderMemory(
         return FormationNote.Attach(bytes.ToArray(), isBinding: Refusal.Length > 0, record.Encode());
     }
 
-    /// <summary>Reads the output of <see cref="Encode"/>. A record without a note has no lives.</summary>
+    /// <summary>
+    /// Reads the output of <see cref="Encode"/>. A plain formation record, with nothing attached, yields an empty
+    /// history.
+    /// </summary>
     /// <exception cref="FormationException">The bytes are not a formation record this program understands.</exception>
     public static (byte[] Record, FolderMemory Memory) Decode(byte[] bytes)
     {

@@ -46,7 +46,10 @@ internal sealed class FolderPeers(NodeName self, TimeSpan patience)
     }
 
     /// <summary>Decides which nodes this one exchanges Raft messages with.</summary>
-    /// <returns>Whether this decision lets the node take part; false if nothing was left to decide.</returns>
+    /// <returns>
+    /// Whether the node may now participate in the cluster. Also false if it was already exchanging messages with all
+    /// peers.
+    /// </returns>
     public bool Judge(FormationRecord record, TimeSpan time)
     {
         if (_speaksWithAll) return false;
@@ -55,8 +58,8 @@ internal sealed class FolderPeers(NodeName self, TimeSpan patience)
         _speaksWith =
             [.. noted.Where(peer => areMost || time - peer.NotedAt >= patience).Select(peer => peer.Node.Name)];
         _speaksWithAll = _speaksWith.Count == _peers.Count;
-        // A cluster formed by one node also starts with one replica per group, but gains more as it grows, so it does
-        // not count.
+        // Exclude clusters that were formed by a single node. Their record also lists one replica per group, but the
+        // groups gain replicas as the cluster grows.
         bool hasSingleReplicas = record.Nodes.Count > 1 && record.Groups.All(group => group.Replicas.Count == 1);
         bool mayBeAlone = (hasSingleReplicas || _isLastOne) && time - _beganAt >= patience;
         return _speaksWith.Count > 0 || mayBeAlone;
@@ -75,7 +78,7 @@ internal sealed class FolderPeer(FormationNode node)
 
     public TimeSpan TellAt { get; set; }
 
-    /// <summary>It runs version 0.1.0, which does not know messages about folders.</summary>
+    /// <summary>Whether the peer runs version 0.1.0, which does not support folder checks.</summary>
     public bool IsEarlierProgram { get; set; }
 
     public void TellAgain()

@@ -70,7 +70,7 @@ internal static class FormationCodec
 
     private static long Remaining(BinaryReader reader) => reader.BaseStream.Length - reader.BaseStream.Position;
 
-    /// <summary>Runs a decoder, and turns all exceptions that wrong bytes can cause into one.</summary>
+    /// <summary>Runs a decoder, and converts any exception caused by invalid bytes to a FormationException.</summary>
     public static T Guard<T>(string what, Func<T> decode)
     {
         try

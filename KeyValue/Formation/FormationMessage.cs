@@ -4,7 +4,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A message about how the cluster forms and who may take part. It needs no formed cluster.</summary>
+/// <summary>
+/// A message about forming the cluster or admitting a node. It can be sent before the cluster exists.
+/// </summary>
 internal abstract record FormationMessage(NodeName From, StoreId Store)
 {
     private const uint Magic = 0x4d464b52; // "RKFM"
@@ -98,7 +100,7 @@ internal sealed record FormationDecided(NodeName From, StoreId Store, byte[] Rec
 /// <summary>"You cannot join this cluster, for this reason."</summary>
 internal sealed record FormationRefused(NodeName From, StoreId Store, string Reason) : FormationMessage(From, Store);
 
-/// <summary>"These are the lives of my folder."</summary>
+/// <summary>"This is the history of my data directory: each opening, and how much was written."</summary>
 internal sealed record FolderTold(NodeName From, StoreId Store, FolderHistory Folder) : FormationMessage(From, Store);
 
 /// <summary>"I have durably recorded this life of your folder", or "your folder is an older copy".</summary>

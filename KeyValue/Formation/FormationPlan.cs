@@ -20,9 +20,10 @@ public sealed record FormationPlan(
 
     /// <summary>Divides the key space at <paramref name="splitKeys"/> and places each group's replicas round robin, on
     /// all nodes if there are fewer than <paramref name="replicationFactor"/>.</summary>
-    /// <param name="splitKeys">Ascending, without repeats, none empty; one less than there are groups.</param>
-    /// <exception cref="FormationException">Names what is wrong with the nodes or keys, or says that they are too
-    /// many.</exception>
+    /// <param name="splitKeys">Distinct, non-empty keys in ascending order. N keys produce N + 1 groups.</param>
+    /// <exception cref="FormationException">
+    /// The nodes or keys are invalid, or there are too many of them. The message gives the details.
+    /// </exception>
     public static FormationPlan Create(
         IReadOnlyList<NodeName> nodes, IReadOnlyList<byte[]> splitKeys, StoreLimits limits,
         int replicationFactor = ReplicationFactor)
@@ -49,28 +50,31 @@ public sealed record FormationPlan(
                 i == splitKeys.Count ? [] : splitKeys[i], RangeVersion: 1, ConfigVersion: 1, replicas));
         }
         var plan = new FormationPlan(sorted, groups, limits);
-        // The record repeats the plan, with a store for each node; nodes send each other both.
+        // Check the size of the record. Both it and the plan are sent between nodes, and the record is larger because
+        // it adds a store id for each node.
         int bytes = new FormationRecord(default, [.. sorted.Select(n => new FormationNode(n, default))], groups, limits)
             .Encode().Length;
         if (bytes > FormationCodec.MaxBlockBytes)
         {
             throw new FormationException($"{groups.Count} groups on {sorted.Length} nodes make a formation record of "
                 + $"{bytes} bytes; "
-                + $"at most {FormationCodec.MaxBlockBytes} are possible. Take fewer groups, shorter split keys or "
+                + $"at most {FormationCodec.MaxBlockBytes} are possible. Use fewer groups, shorter split keys or "
                 + "shorter node names.");
         }
         return plan;
     }
 
-    /// <summary>Split keys that divide printable ASCII evenly among <paramref name="groups"/>, so that text keys spread
-    /// over all.</summary>
+    /// <summary>
+    /// Returns split keys that divide printable ASCII evenly among <paramref name="groups"/> groups, so that text keys
+    /// are spread over all of them.
+    /// </summary>
     public static IReadOnlyList<byte[]> EvenSplitKeys(int groups)
     {
         const int Symbols = LastPrintable - FirstPrintable + 1;
         var keys = new List<byte[]>();
         for (int i = 1; i < groups; i++)
         {
-            // Two symbols give 8,836 places, enough for any number of groups formed at once.
+            // Two characters give 8,836 possible split keys, enough for any initial number of groups.
             int place = (int)((long)i * Symbols * Symbols / groups);
             int high = FirstPrintable + place / Symbols, low = FirstPrintable + place % Symbols;
             keys.Add(low == FirstPrintable ? [(byte)high] : [(byte)high, (byte)low]);
@@ -89,7 +93,7 @@ public sealed record FormationPlan(
         return bytes.ToArray();
     }
 
-    /// <summary>Says in words how another plan differs from this one; null if it does not.</summary>
+    /// <summary>Describes how another plan differs from this one; null if they are equal.</summary>
     public string? DifferenceTo(FormationPlan other)
     {
         if (!Nodes.SequenceEqual(other.Nodes))
@@ -113,7 +117,7 @@ public sealed record FormationPlan(
         FormationCodec.WriteBlock(writer, Limits.Encode());
     }
 
-    /// <summary>Reads the last part of a plan or a record, which is the same in both.</summary>
+    /// <summary>Reads the groups and limits, which are encoded the same way at the end of plans and records.</summary>
     internal static (IReadOnlyList<GroupDescriptor> Groups, StoreLimits Limits) DecodeRanges(BinaryReader reader)
     {
         int count = FormationCodec.ReadCount(reader);

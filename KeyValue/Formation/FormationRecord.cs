@@ -17,16 +17,17 @@ public sealed record FormationRecord(
 {
     private const byte Version = 1;
 
-    // Has the members, too. Written only if they are not the nodes that formed the cluster.
+    // This format adds the current members. It is used only if they differ from the founding nodes.
     private const byte VersionWithMembers = 2;
 
-    // Has the members and the meta group. Written only if the meta group has other replicas than at first.
+    // This format adds the members and the meta group. It is used only if the meta group's replicas have changed.
     private const byte VersionWithMeta = 3;
 
-    // Has the members, a flag that says whether the meta group follows, the meta group, and the first new group.
+    // This format adds the members, the optional meta group (preceded by a presence flag) and FirstNewGroup.
     private const byte VersionWithFirstNewGroup = 4;
 
-    // The expelled nodes, followed by a whole record of an earlier version. Written only if there are any.
+    // This format lists the expelled nodes, followed by a whole record in an earlier format. It is used only if nodes
+    // have been expelled.
     private const byte VersionWithExpelled = 5;
 
     private readonly IReadOnlyList<FormationNode>? _members;
@@ -39,15 +40,15 @@ public sealed record FormationRecord(
     }
 
     /// <summary>
-    /// The meta group as this node knew it last, so that the node finds it after a restart. Null if it has not changed
-    /// since the cluster formed.
+    /// The latest descriptor of the meta group that this node knows, stored so that it can find the group after a
+    /// restart. Null if the descriptor has not changed since the cluster formed.
     /// </summary>
     public GroupDescriptor? Meta { get; init; }
 
     /// <summary>
-    /// For a node that joined later: groups with this number or a higher one are newer than the node's disk. So no
-    /// earlier disk of the node can have had a replica of them. Null if the number is not known, or if the node helped
-    /// to form the cluster.
+    /// Groups with this id or a higher one were created after this node's current disk, so no earlier disk of the node
+    /// can have held a replica of them. Set only for a node that joined an existing cluster; null for a founding node,
+    /// or if the id is unknown.
     /// </summary>
     public uint? FirstNewGroup { get; init; }
 
@@ -55,7 +56,7 @@ public sealed record FormationRecord(
     /// a member.</summary>
     public IReadOnlyList<FormationNode> Expelled { get; init; } = [];
 
-    /// <summary>The recorded store of a node; throws if the node is not of this cluster.</summary>
+    /// <summary>The store id recorded for a node; throws if the node is not a member of this cluster.</summary>
     public StoreId StoreOf(NodeName node) => TryGetStore(node, out StoreId store)
         ? store
         : throw new FormationException($"Node {node} is not one of cluster {Cluster} "
@@ -116,9 +117,9 @@ public sealed record FormationRecord(
         GroupDescriptor? meta = hasMeta ? GroupDescriptor.Decode(FormationCodec.ReadBlock(reader)) : null;
         uint? firstNewGroup = version == VersionWithFirstNewGroup ? reader.ReadUInt32() : null;
         if (meta is not null && (meta.Group != GroupId.Meta || meta.Replicas.Count == 0))
-            throw new FormationException($"The formation record tells of {meta.Group} as the meta group.");
+            throw new FormationException($"The formation record names {meta.Group} as the meta group.");
         if (version == VersionWithMembers && members.SequenceEqual(nodes))
-            throw new FormationException("The formation record tells its members although they are those it began with.");
+            throw new FormationException("The formation record has a member list that only repeats its founders.");
         (IReadOnlyList<GroupDescriptor> groups, StoreLimits limits) = FormationPlan.DecodeRanges(reader);
         return new FormationRecord(cluster, nodes, groups, limits)
         {
