@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// highest that all its nodes support, and no group exceeds it.
 /// </summary>
 /// <param name="Number">0 stands for the features of version 0.1.0.</param>
-/// <param name="Program">The first version of the program that knows it.</param>
+/// <param name="Program">The first release that supports this level.</param>
 internal sealed record FeatureLevel(int Number, string Program)
 {
     /// <summary>Versions of rows, deadlines, transactions.</summary>
@@ -18,16 +18,19 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The level before any entry has raised it.</summary>
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
-    /// <summary>The highest that this program knows.</summary>
+    /// <summary>The highest level that this program supports.</summary>
     public static readonly FeatureLevel Highest = new(Versions, "0.2.0");
 
-    /// <summary>If this program does not support the level, the end of a sentence that says so; else null.</summary>
+    /// <summary>
+    /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise
+    /// null.
+    /// </summary>
     public string? WhyUnknown => Number <= Highest.Number
         ? null
         : $"needs version {Program} of this program or later; this is {Highest.Program}. "
             + "Start the newer version on this node.";
 
-    /// <summary>Why something is refused before the cluster has the level that it needs.</summary>
+    /// <summary>The error text for a feature that needs a higher level than the cluster has reached.</summary>
     public static string Refusal(string what) => $"{what} needs all nodes to run version {Highest.Program} or later";
 
     /// <summary>The payload of an <see cref="Core.EntryKind.Level"/> entry; also part of snapshots.</summary>

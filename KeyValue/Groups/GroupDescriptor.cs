@@ -12,10 +12,10 @@ public enum ReplicaRole : byte
     /// <summary>Receives the log but does not vote.</summary>
     Learner = 1,
 
-    /// <summary>A voter that a change under way adds.</summary>
+    /// <summary>A voter that is being added by the current membership change.</summary>
     Incoming = 2,
 
-    /// <summary>A voter that a change under way removes.</summary>
+    /// <summary>A voter that is being removed by the current membership change.</summary>
     Outgoing = 3,
 }
 
@@ -159,7 +159,7 @@ public sealed record GroupDescriptor(GroupId Group, byte[] Start, byte[] End, ul
             : throw Malformed("it stores the highest replica id although a member has that id");
     }
 
-    /// <summary>Its replicas as the consensus core sees them.</summary>
+    /// <summary>Converts the group's replicas to a Raft configuration.</summary>
     /// <exception cref="InvalidDataException">The replicas do not form a valid configuration.</exception>
     public Configuration ToConfiguration()
     {

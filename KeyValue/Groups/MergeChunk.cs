@@ -6,13 +6,13 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Source">The source's id, range and range version, without its members.</param>
 /// <param name="OffsetBytes">The chunk's offset in the content.</param>
 /// <param name="TotalBytes">The length of the whole content.</param>
-/// <param name="Checksum">CRC-32C of the whole.</param>
+/// <param name="Checksum">The CRC-32C of the whole content.</param>
 /// <param name="Data">Not empty, at most <see cref="MaxDataBytes"/>. Never changed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long OffsetBytes, long TotalBytes, uint Checksum,
     ReadOnlyMemory<byte> Data)
 {
-    /// <summary>A group that holds more is not merged into another.</summary>
+    /// <summary>The size limit of the whole content. A larger group cannot be the source of a merge.</summary>
     internal const int MaxTotalBytes = 8 << 20;
 
     /// <summary>The size limit of a chunk. Each chunk becomes one entry in the target's log.</summary>

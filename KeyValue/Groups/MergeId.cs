@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Names a merge of two groups: the controller counts them up, and none is used twice. 0 means none. Its text form is
-/// <c>m7</c>.
+/// Identifies a merge of two groups. The controller assigns ids in increasing order and never reuses them. 0 means no
+/// merge. The text form is <c>m7</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MergeId(ulong Value) : IComparable<MergeId>

@@ -17,10 +17,10 @@ public readonly record struct SessionId(ulong Value)
 
     public bool IsNone => Value == 0;
 
-    /// <summary>The group that opened it.</summary>
+    /// <summary>The group that opened the session.</summary>
     public GroupId Group => new((uint)(Value >> NumberBits));
 
-    /// <summary>Its place among the sessions of that group, from 1 on.</summary>
+    /// <summary>The session's number within the group that opened it, starting at 1.</summary>
     public uint Number => (uint)Value;
 
     public static SessionId Of(GroupId group, uint number) => new(((ulong)group.Value << NumberBits) | number);
