@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Says that a node is alive, once for all its groups.
+/// A node's heartbeat. One frame covers all of the node's groups.
 /// <code>magic u32, version u8, cluster 16, from store 16, to store 16, boot nonce u64, sequence u64, CRC-32C of these
 /// u32; little-endian</code>
 /// </summary>
@@ -14,7 +14,10 @@ namespace Orleans.Raft.KeyValue;
 /// </param>
 internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonce, ulong Sequence)
 {
-    /// <summary>Older programs, which do not track the history of other nodes' folders, start at 0 instead.</summary>
+    /// <summary>
+    /// The first sequence number. It also serves as a capability flag: older versions, which do not track the history
+    /// of other nodes' folders, start at 0.
+    /// </summary>
     public const ulong FirstSequence = 1UL << 63;
 
     private const uint Magic = 0x564C_524F; // "ORLV"

@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INetwork network, ulong bootNonce,
     TimeSpan interval)
 {
-    // Replaced as a whole.
+    // The array is never modified, only replaced.
     private volatile FormationNode[] _peers = [];
     private readonly Lock _lock = new();
     private readonly HashSet<NodeName> _underWay = [];

@@ -2,7 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A silent replica, which relies on its node to watch the other nodes.</summary>
+/// <summary>
+/// A replica of an idle group. It is "silent" (it exchanges no heartbeats), so it relies on its node to detect failures
+/// of other nodes.
+/// </summary>
 internal interface INodeWatcher
 {
     GroupId Group { get; }
@@ -14,14 +17,17 @@ internal interface INodeWatcher
 }
 
 /// <summary>
-/// Tracks which other nodes are alive, so that idle groups need not do so themselves. A node is suspected after a
-/// timeout without a frame from it, until its next frame. Silent replicas are told when a node that they watch is
-/// suspected, comes back or restarts. Thread-safe.
+/// Tracks which other nodes are alive, so that idle groups need no heartbeats of their own. A node becomes suspected
+/// when no frame has arrived from it within the timeout, and stays suspected until its next frame. Replicas of idle
+/// groups are notified when a node that they watch becomes suspected, comes back or restarts. Thread-safe.
 /// </summary>
-/// <param name="timeout">Counts only time in which this node ran, since it can hear nobody while paused.</param>
+/// <param name="timeout">
+/// How long a peer may be silent. Time during which this node was paused does not count, because it could not receive
+/// frames.
+/// </param>
 internal sealed class NodeLiveness(TimeSpan timeout)
 {
-    // A longer gap between ticks means that this node was paused, and counts as only this long.
+    // The most time that one tick can add. A longer gap between ticks means that this node was paused.
     private readonly TimeSpan _longestStep = timeout / 4;
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Peer> _peers = [];
@@ -29,7 +35,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     private TimeSpan? _lastTick;
     private TimeSpan _ran;
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Advances the clock, and marks peers that have timed out as suspected.</summary>
     public void Tick(TimeSpan now)
     {
         List<INodeWatcher>? told = null;
@@ -54,13 +60,15 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// <summary>Records a node's liveness frame. Late and duplicate frames are ignored.</summary>
     public void Heard(NodeName node, ulong bootNonce, ulong sequence) => Note(node, (bootNonce, sequence));
 
-    /// <summary>Whether a node is known to run a later version than 0.1.0, and so may get newer frames.</summary>
+    /// <summary>
+    /// Whether a node is known to run a version after 0.1.0, so that newer frame types may be sent to it.
+    /// </summary>
     public bool IsUpgraded(NodeName node)
     {
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.IsUpgraded;
     }
 
-    /// <summary>For how long this node has run without a frame from another.</summary>
+    /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
     public TimeSpan SilenceOf(NodeName node)
     {
         lock (_lock) return _ran - Of(node).HeardAt;
@@ -81,7 +89,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// Replaces the set of nodes that <paramref name="watcher"/> watches. An empty set ends the watch.
     /// </summary>
     /// <param name="suspected">
-    /// The state that the watcher assumes for these nodes. It is told at once if any of them differs.
+    /// Whether the watcher believes these nodes to be suspected. It is notified immediately if that is wrong for any of
+    /// them.
     /// </param>
     public void Watch(INodeWatcher watcher, NodeName[] nodes, bool suspected)
     {
