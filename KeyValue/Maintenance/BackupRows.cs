@@ -2,11 +2,14 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Compares and combines ordered streams of rows, with one row of each in memory.</summary>
+/// <summary>Compares and combines sorted streams of rows, keeping one row per stream in memory.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class BackupRows
 {
-    /// <summary>Times to live are measured by different clocks, so a smaller difference is no change.</summary>
+    /// <summary>
+    /// Two times to live that differ by no more than this count as equal, because they were measured by different
+    /// clocks.
+    /// </summary>
     private const int ToleranceMilliseconds = 500;
 
     /// <summary>The rows and deletions that turn one state into another.</summary>
@@ -17,12 +20,14 @@ public static class BackupRows
             : old is not null && AreSame(old.Value, row.Value) ? null
             : row);
 
-    /// <summary>The state that <see cref="Changes"/> lead to.</summary>
+    /// <summary>Applies the output of <see cref="Changes"/> to a state, and returns the resulting rows.</summary>
     public static IAsyncEnumerable<BackupRow> Apply(
         IAsyncEnumerable<BackupRow> before, IAsyncEnumerable<BackupRow> changes) =>
         PairByKeyAsync(before, changes, static (old, change) => change is { IsDeletion: true } ? null : change ?? old);
 
-    /// <summary>The same rows with less time left. None is dropped: only the store decides that a row has expired.
+    /// <summary>
+    /// Subtracts elapsed time from each row's time to live. No row is dropped, because only the store decides that a
+    /// row has expired.
     /// </summary>
     public static IAsyncEnumerable<BackupRow> Age(IAsyncEnumerable<BackupRow> rows, TimeSpan time)
     {
@@ -32,7 +37,7 @@ public static class BackupRows
             : row with { TimeToLiveMilliseconds = Math.Max(1, row.TimeToLiveMilliseconds - passed) });
     }
 
-    /// <summary>Gathers rows into pages. They are short, because one row may have megabytes.</summary>
+    /// <summary>Groups rows into pages. A page has few rows, because a single row can be megabytes in size.</summary>
     public static IAsyncEnumerable<ArraySegment<BackupRow>> InPages(IAsyncEnumerable<BackupRow> rows) =>
         rows.Chunk(8).Select(static page => new ArraySegment<BackupRow>(page));
 
@@ -41,7 +46,9 @@ public static class BackupRows
         && (one.TimeToLiveMilliseconds == 0) == (other.TimeToLiveMilliseconds == 0)
         && Math.Abs(one.TimeToLiveMilliseconds - other.TimeToLiveMilliseconds) <= ToleranceMilliseconds;
 
-    /// <param name="choose">Gets the rows of both sides with one key and family; null for a side without one.</param>
+    /// <param name="choose">
+    /// Called once per key and family with the matching row from each stream, or null if a stream has no such row.
+    /// </param>
     private static async IAsyncEnumerable<BackupRow> PairByKeyAsync(IAsyncEnumerable<BackupRow> first,
         IAsyncEnumerable<BackupRow> second, Func<BackupRow?, BackupRow?, BackupRow?> choose)
     {

@@ -4,17 +4,22 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>All rows of a cluster as of one moment. The replicas keep them until they are read or this is disposed of.
+/// <summary>
+/// A point-in-time view of all rows in a cluster. The replicas retain the rows until they have been read or this object
+/// is disposed.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterImage : IAsyncDisposable
 {
-    /// <summary>Attempts go on for this many of the client's timeouts.</summary>
+    /// <summary>How long to keep trying to take an image, as a multiple of the client's timeout.</summary>
     private const int Timeouts = 4;
     private static readonly TimeSpan AttemptPause = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan KeepPeriod = PinnedImages.Lifetime / 6;
 
-    /// <summary>A backup into a pipe that hangs must not hold the nodes' memory for ever.</summary>
+    /// <summary>
+    /// The image is no longer kept alive if no page is read for this long. Otherwise a backup that writes to a blocked
+    /// pipe would hold the nodes' memory for ever.
+    /// </summary>
     private static readonly TimeSpan LongestStall = TimeSpan.FromMinutes(10);
 
     private readonly KvClient _client;
@@ -36,12 +41,14 @@ public sealed class ClusterImage : IAsyncDisposable
     /// <summary>When the image was taken, by the client's clock.</summary>
     public DateTimeOffset Moment { get; }
 
-    /// <summary>No row had a higher version until then, not even a deleted one.</summary>
+    /// <summary>
+    /// An upper bound on all row versions assigned before the image, including those of deleted rows.
+    /// </summary>
     public long HighestVersion => _images.Max(image => image.LastVersion);
 
     /// <summary>Takes an image. Writes pause for two round trips to the nodes.</summary>
     /// <exception cref="UnavailableException">No attempt succeeded in time.</exception>
-    /// <exception cref="UpgradeNeededException">Some node runs a version without backups.</exception>
+    /// <exception cref="UpgradeNeededException">A node runs a version that does not support backups.</exception>
     public static async Task<ClusterImage> TakeAsync(KvClient client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -71,7 +78,8 @@ public sealed class ClusterImage : IAsyncDisposable
     public async IAsyncEnumerable<BackupRow> ReadAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        // A commit record stays until all parts are finished, so a prepared part without one had not committed.
+        // A transaction's commit record is kept until all its parts are finished. So if no group's image has a commit
+        // record for a prepared part, that transaction had not committed.
         HashSet<TransactionId> committed = [.. _images.SelectMany(image => image.Committed)];
         List<BackupRow> rows = [];
         List<Task> drops = [];

@@ -16,13 +16,15 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <summary>Whether the restore has begun to change the cluster.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Whether it found rows that others have written since it began. It leaves those as they are.</summary>
+    /// <summary>
+    /// Whether the restore found rows that other clients wrote after it began. Such rows are not overwritten.
+    /// </summary>
     public bool MetNewerRows { get; private set; }
 
     private string MarkerPrefix => $"{backup.Name} floor=";
 
     /// <summary>Checks the whole backup and the cluster, and then writes the rows that the cluster lacks.</summary>
-    /// <param name="progress">Hears how many rows are done, and how many there are.</param>
+    /// <param name="progress">Called with the number of rows processed so far and the total number of rows.</param>
     /// <returns>The number of restored rows.</returns>
     /// <exception cref="AdministrationRefusedException">The cluster has other data.</exception>
     public async Task<long> RunAsync(Action<long, long>? progress = null, CancellationToken cancellationToken = default)
@@ -32,7 +34,8 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             ? FloorOf(marker)
             : await BeginAsync(cancellationToken);
         HasBegun = true;
-        // No image can be taken while groups split, so it comes first. An empty cluster needs no comparison.
+        // Take an image of the existing rows, to compare with the backup; an empty cluster needs none. Do this before
+        // starting the splits, because an image cannot be taken while groups are splitting.
         await using ClusterImage? present = (await InspectAsync(cancellationToken)).HasData
             ? await ClusterImage.TakeAsync(client, cancellationToken)
             : null;
@@ -51,8 +54,11 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         return total;
     }
 
-    /// <summary>Registrations, locks and elections belong to running processes. A restore neither brings those of the
-    /// old cluster nor touches those of the new one.</summary>
+    /// <summary>
+    /// Whether a row is application data. Grain directory entries, locks and leader elections are not, because they
+    /// belong to running processes, and neither is the restore marker. A restore does not copy such rows from the
+    /// backup or change them in the new cluster.
+    /// </summary>
     private static bool IsData(BackupRow row)
     {
         ReadOnlySpan<byte> key = row.Key.Span;
@@ -61,7 +67,10 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
                 || key.StartsWith("~orleans/leaders/"u8) || key.SequenceEqual(MarkerKey.Span));
     }
 
-    /// <summary>Pages are sorted, so the last key shows whether a page can hold rows that are no data.</summary>
+    /// <summary>
+    /// Reads the backup, leaving out the rows that <c>IsData</c> rejects. Their keys all start with '~' and pages are
+    /// sorted, so a page whose last key sorts before '~' needs no filtering.
+    /// </summary>
     private IAsyncEnumerable<ArraySegment<BackupRow>> ReadDataAsync(CancellationToken token) =>
         backup.ReadPagesAsync(token).Select(page =>
             page[^1].Key.Span[0] < '~' ? page : new ArraySegment<BackupRow>([.. page.Where(IsData)]));
@@ -84,16 +93,17 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         return rows;
     }
 
-    /// <summary>Raises the versions and writes the marker.</summary>
+    /// <summary>Raises every group's version counter to a common floor, and writes the restore marker.</summary>
     /// <returns>The floor: all later writes get a higher version.</returns>
     private async Task<long> BeginAsync(CancellationToken token)
     {
-        // The old cluster may have given out ETags and fencing tokens after the backup. A group takes less than one
-        // version per microsecond, so the present time is above them all.
+        // The old cluster may have issued versions, used as ETags and fencing tokens, after the backup was taken. A
+        // group uses less than one version per microsecond, so the current Unix time in microseconds exceeds them all.
         long now = (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         long floor = Math.Max(Math.Max(now, backup.HighestVersion), await RequireNoOtherDataAsync(token));
         await using (var loader = new RowLoader(client, floor, token)) await loader.RaiseVersionsAsync();
-        // A row that was written just now lies below the floor, and would be overwritten.
+        // Check again: a row written between the first check and the raising of versions is below the floor, so the
+        // restore would overwrite it.
         await RequireNoOtherDataAsync(token);
         byte[] marker = Encoding.UTF8.GetBytes(MarkerPrefix + floor.ToString(CultureInfo.InvariantCulture));
         CompareAndSetResult marked =
@@ -111,7 +121,9 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
                 + $"({text}); no row was written. Restore that one, or start a new cluster.");
     }
 
-    /// <summary>The cluster must be empty, or hold an earlier backup of the chain and no later write.</summary>
+    /// <summary>
+    /// Throws unless the cluster is empty, or holds exactly the rows of an earlier backup that this backup builds on.
+    /// </summary>
     /// <returns>The cluster's highest version.</returns>
     private async Task<long> RequireNoOtherDataAsync(CancellationToken token)
     {
@@ -130,7 +142,10 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         return (await image.ReadAsync(token).AnyAsync(IsData, token), image.HighestVersion);
     }
 
-    /// <summary>Ignores the backup's rows with a time to live, which may have expired since their restore.</summary>
+    /// <summary>
+    /// Whether the cluster's data equals the given backup. The backup's rows with a time to live are ignored, because
+    /// they may have expired since they were restored.
+    /// </summary>
     private async Task<bool> ClusterHoldsAsync(IBackup restored, CancellationToken token)
     {
         await using ClusterImage image = await ClusterImage.TakeAsync(client, token);

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBackup
 {
-    /// <summary>Tells this backup from all others, in a form that people can read.</summary>
+    /// <summary>A unique, human-readable name for this backup.</summary>
     string Name { get; }
 
     /// <inheritdoc cref="ClusterImage.HighestVersion"/>

@@ -2,10 +2,11 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>One attempt to pin an image in every group, all as of one moment.</summary>
+/// <summary>One attempt to make every group pin (retain) an image of its state, all as of the same moment.</summary>
 /// <remarks>
-/// No leader is told to pin before all have begun to hold, and a leader pins only if it has accepted no write since. So
-/// the images have exactly the writes that were accepted when the last hold began.
+/// First every leader is told to pause writes (the Hold step). Only when all have done so are they told to pin an
+/// image, and a leader does that only if it has accepted no write since it paused. So the images contain exactly the
+/// writes that had been accepted when the last leader paused.
 /// </remarks>
 internal sealed class ImageCut(KvClient client, CancellationToken token)
 {
@@ -23,7 +24,8 @@ internal sealed class ImageCut(KvClient client, CancellationToken token)
         RequireAllKeysOnce([.. leaders.Select(reply => GroupDescriptor.Decode(reply.Answers.Span))]);
         GroupId[][] byNode = [.. _groups.Zip(leaders).GroupBy(pair => pair.Second.LeaderHint, pair => pair.First)
             .Select(groups => groups.ToArray())];
-        // A step without groups loads the code on both sides, which would otherwise take up the pause.
+        // Warm up with a request that names no groups. Otherwise the client and the nodes would spend the write pause
+        // loading this code.
         await TellNodesAsync(MaintenanceStep.Hold, byNode, isRehearsal: true);
         await TellNodesAsync(MaintenanceStep.Hold, byNode);
         Moment = client.Time.GetUtcNow();
@@ -46,13 +48,16 @@ internal sealed class ImageCut(KvClient client, CancellationToken token)
         MaintenanceCalls.ForEachAsync(_groups,
             group => client.AskAsync(group, new MaintenanceRequest(step, Id), token));
 
-    /// <summary>Never repeats a request: the late copy of a hold would begin it anew, after the moment.</summary>
+    /// <summary>
+    /// Sends a step to each node, without retries. A delayed duplicate of a Hold request would start a new pause, later
+    /// than the moment that the images must represent.
+    /// </summary>
     private Task TellNodesAsync(MaintenanceStep step, GroupId[][] byNode, bool isRehearsal = false) =>
         Tasks.AwaitAllAsync(Array.ConvertAll(byNode, async groups =>
         {
             var request = new MaintenanceRequest(step, Id) { Groups = isRehearsal ? [] : groups };
             GroupReply reply = await client.Connection.ExecuteAsync(groups[0], request.Encode());
-            // The images show whether a pin without an answer has worked.
+            // An unanswered Pin may still have succeeded. The Describe step that follows will show whether it did.
             if (step == MaintenanceStep.Pin && reply.Status == GroupReplyStatus.Unknown) return;
             MaintenanceCalls.RequireSuccess(groups[0], reply);
         }));

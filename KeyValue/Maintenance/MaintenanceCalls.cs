@@ -12,7 +12,9 @@ internal static class MaintenanceCalls
         [.. client.Ranges!.Groups.Select(group => group.Group).Distinct()];
 
     /// <summary>Repeats a request until it is answered.</summary>
-    /// <exception cref="UnavailableException">The step failed or was not answered in time. The message is a clause.
+    /// <exception cref="UnavailableException">
+    /// The step failed or was not answered in time. The message is a sentence fragment for the caller to embed in its
+    /// own.
     /// </exception>
     public static async Task<GroupReply> AskAsync(
         this KvClient client, GroupId group, MaintenanceRequest request, CancellationToken token)
@@ -55,7 +57,9 @@ internal static class MaintenanceCalls
         return results;
     }
 
-    /// <summary>Sends a request that may be lost. Only a redirect is followed.</summary>
+    /// <summary>
+    /// Sends a best-effort request to each group. It is retried only after a redirect, and only once.
+    /// </summary>
     public static Task TellAsync(this KvClient client, IEnumerable<GroupId> groups, MaintenanceRequest request) =>
         ForEachAsync(groups, async group =>
         {

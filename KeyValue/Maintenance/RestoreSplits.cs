@@ -25,7 +25,9 @@ internal sealed class RestoreSplits(KvClient client)
         _bytes = 0;
     }
 
-    /// <summary>Gives up splits that are refused or slow: the controller splits large groups later anyway.</summary>
+    /// <summary>
+    /// Performs the splits, skipping any that are refused or slow. The controller splits large groups later anyway.
+    /// </summary>
     public async Task RunAsync(CancellationToken token)
     {
         await SplitAsync(0, _keys.Count, token);

@@ -3,23 +3,31 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Writes rows with the versions that they bring, whatever groups own them.</summary>
-/// <param name="floor">All other writes get higher versions, and their rows are not overwritten.</param>
+/// <summary>Writes backup rows to the groups that own them, preserving the rows' versions.</summary>
+/// <param name="floor">
+/// The version floor. Other clients' writes get higher versions, and rows with such versions are not overwritten.
+/// </param>
 internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
 {
     private const int LoadBytes = 1000 << 10;
 
-    /// <summary>A client sends one batch at a time to a group, so each load under way needs its own client.</summary>
+    /// <summary>
+    /// The maximum number of concurrent Load operations. Each needs its own client, because a client sends only one
+    /// batch at a time to a group.
+    /// </summary>
     private const int Lanes = 4;
 
-    /// <summary>A load that is answered within this time allows one more to be under way, and a slower one allows one
-    /// fewer. Otherwise attempts over a slow link would time out, after half a second, and be sent twice.</summary>
+    /// <summary>
+    /// The threshold for adapting the concurrency. A load that finishes within this time raises the limit by one, and a
+    /// slower load lowers it by one. Otherwise requests over a slow link would hit the half-second timeout and be sent
+    /// twice.
+    /// </summary>
     private static readonly TimeSpan QuickAnswer = TimeSpan.FromMilliseconds(200);
 
     private readonly List<Lane> _lanes = [];
     private int _loads;
 
-    // Answers change this from any thread. A lost change does no harm.
+    // Updated without a lock, on any thread, when a load finishes. A lost update is harmless.
     private volatile int _mostUnderWay = 1;
 
     /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
@@ -71,13 +79,14 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
     {
         if (_lanes.Count < Lanes)
         {
-            // Snapshots and splits hold a group up for longer than an application would wait.
+            // Use a longer timeout, because snapshots and splits can stall a group for longer than the normal one.
             KvClientOptions options = client.Options with { Timeout = 4 * client.Options.Timeout };
             var sender = new KvClient(
                 new RestoreConnection(client.Connection), client.Time, client.Scheduler, options, client.NextRandom());
             _lanes.Add(new Lane(sender));
         }
-        // The oldest load is always awaited, because its lane comes next.
+        // Wait until the concurrency limit allows another load. This always includes the oldest load, whose lane is
+        // about to be reused.
         for (int load = Math.Max(0, _loads - Lanes); load <= _loads - _mostUnderWay; load++)
             await _lanes[load % Lanes].Work;
         Lane lane = _lanes[_loads++ % Lanes];
@@ -120,7 +129,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
         public Task Work { get; set; } = Task.CompletedTask;
     }
 
-    /// <summary>Sends a client's writes as an administrator's.</summary>
+    /// <summary>Marks a client's writes as restore requests, which count as administrative operations.</summary>
     private sealed class RestoreConnection(IStoreConnection inner) : IStoreConnection
     {
         public ValueTask<StoreRoutes?> GetRoutesAsync() => inner.GetRoutesAsync();
