@@ -5,7 +5,8 @@ namespace Orleans.Raft.Storage;
 /// <summary>A node's storage in a data directory.</summary>
 public sealed class NodeStorage : INodeStorage
 {
-    // On a small disk, segments shrink so that at least this many fit. The log alone would fill it otherwise.
+    // On a small disk, the segment size is reduced so that at least this many segments fit. Otherwise the log alone
+    // could fill the disk.
     private const int SegmentsPerDisk = 128;
     private const int SmallSegmentBytes = 64 << 10;
 
@@ -50,7 +51,10 @@ public sealed class NodeStorage : INodeStorage
     public StorageStatus Status => new(
         _log.LogBytes, _log.LiveBytes, _snapshots.RecordedCount, StalledFor, Failure);
 
-    /// <summary>Says what a directory holds, without changing it: an empty one would become a new store.</summary>
+    /// <summary>
+    /// Classifies the content of a directory without changing it. Opening an empty directory, by contrast, would create
+    /// a new store.
+    /// </summary>
     /// <param name="directory">A directory on that disk. Default: the disk's root directory.</param>
     /// <exception cref="DiskException">The directory cannot be read.</exception>
     public static async Task<DirectoryContent> InspectAsync(IDisk disk, string directory = "")
@@ -59,8 +63,10 @@ public sealed class NodeStorage : INodeStorage
         return await DataDirectory.InspectAsync(disk, directory);
     }
 
-    /// <summary>Reads the formation record of a store that another process may have open. Locks and changes nothing. The
-    /// record may be an earlier one than the store's last.</summary>
+    /// <summary>
+    /// Reads the formation record of a store that another process may have open. Takes no lock and changes nothing. The
+    /// result may be an outdated version of the record.
+    /// </summary>
     /// <returns>Null if there is no store, or if it has no such record.</returns>
     /// <exception cref="IOException">The store cannot be read, or is damaged.</exception>
     public static async Task<byte[]?> FindFormationAsync(IDisk disk)
@@ -163,8 +169,10 @@ public sealed class NodeStorage : INodeStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>Waits for the disk call under way, as the end of a process does. Calls that await something durable
-    /// throw <see cref="FencedException"/>: their outcome is unknown.</remarks>
+    /// <remarks>
+    /// Like an exiting process, this waits for any running disk call. Callers that are waiting for a write to become
+    /// durable get a <see cref="FencedException"/>, and the outcome of their writes is unknown.
+    /// </remarks>
     public ValueTask CrashAsync() => CloseAsync(drain: false);
 
     /// <summary>Writes what is queued, then closes.</summary>
@@ -180,7 +188,7 @@ public sealed class NodeStorage : INodeStorage
         }
         catch (DiskException)
         {
-            // The disk may work all the same. The node measures again, and logs the failure.
+            // The disk may still be usable. The node measures the space again later, and logs any failure then.
             return options;
         }
     }
@@ -191,7 +199,7 @@ public sealed class NodeStorage : INodeStorage
         StoreId? found = await StoreIdentity.ReadAsync(disk);
         StoreId store = found ?? new StoreId(options.NewStoreId());
         if (found is null) await StoreIdentity.CreateAsync(disk, store, options.SegmentBytes);
-        // The identity and the directories may be only in the system's memory.
+        // After a process crash, the identity file and the directories may exist only in the page cache.
         else await StoreIdentity.FlushAsync(disk);
 
         var gate = new ActivityGate();
@@ -231,8 +239,8 @@ public sealed class NodeStorage : INodeStorage
         }
         try
         {
-            _journal.End(new FencedException("The storage was closed or crashed. Whether what was under way is durable is "
-                + "not known. Open the storage again."));
+            _journal.End(new FencedException("The storage was closed or crashed. Pending writes may or may not be "
+                + "durable. Open the storage again."));
             Task idle = _gate.CloseAsync();
             await _journal.QuietAsync();
             await idle;
@@ -258,7 +266,7 @@ public sealed class NodeStorage : INodeStorage
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _journal.End(failure); // Tells everyone concerned, if the journal has not ended yet.
+            _journal.End(failure); // Notifies waiting callers and observers, unless the journal has already ended.
         }
     }
 }

@@ -63,7 +63,7 @@ internal static class StoreIdentity
         {
             throw new CorruptionException(DataDirectory.IdentityFile, 0,
                 $"{disk.Description} has a log or snapshots, but its identity, the file '{DataDirectory.IdentityFile}', is "
-                + "missing. Nothing was changed. Put that file back from where it went; if it is lost, empty the "
+                + "missing. Nothing was changed. Restore that file; if it is lost, empty the "
                 + "directory and replace this node.");
         }
         foreach (string name in logs) await disk.DeleteAsync($"{DataDirectory.LogDirectory}/{name}");

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Counts the file operations that run outside the journal's turn. A closing storage uses it to wait for running disk
-/// calls and to refuse new ones.
+/// Counts the file operations that run outside the journal's write loop. When the storage closes, it uses this gate to
+/// wait for running operations and to refuse new ones.
 /// </summary>
 internal sealed class ActivityGate
 {

@@ -1,13 +1,13 @@
 namespace Orleans.Raft.Storage;
 
-/// <summary>The names in a data directory, and its lock.</summary>
+/// <summary>Defines the file and folder names in a data directory, and locks the directory.</summary>
 internal static class DataDirectory
 {
     public const string LogDirectory = "log";
     public const string SnapshotDirectory = "snapshots";
     public const string IdentityFile = "store";
 
-    /// <summary>Ends the name of a file that is not finished yet.</summary>
+    /// <summary>The suffix of a file that is still being written.</summary>
     public const string TemporarySuffix = ".tmp";
 
     private const string LockFile = "lock";
@@ -20,7 +20,9 @@ internal static class DataDirectory
         return await disk.LockAsync(LockFile);
     }
 
-    /// <summary>Says what a directory holds, and changes nothing. A directory that does not exist is empty.</summary>
+    /// <summary>
+    /// Classifies the content of a directory without changing it. A missing directory counts as empty.
+    /// </summary>
     public static async ValueTask<DirectoryContent> InspectAsync(IDisk disk, string directory)
     {
         IReadOnlyList<string> names = await ListAsync(disk, directory);
@@ -29,8 +31,10 @@ internal static class DataDirectory
             : DirectoryContent.Other;
     }
 
-    /// <summary>Throws if a directory holds a name that neither a store nor the operating system makes; returns the
-    /// store's names.</summary>
+    /// <summary>
+    /// Lists the store's own entries in a directory. Throws if the directory also contains an entry that belongs
+    /// neither to a store nor to the operating system.
+    /// </summary>
     public static async ValueTask<IReadOnlyList<string>> RefuseForeignAsync(IDisk disk, string directory,
         Predicate<string> isOurs)
     {
@@ -39,8 +43,8 @@ internal static class DataDirectory
         if (foreign is null) return names;
         string path = directory.Length == 0 ? foreign : $"{directory}/{foreign}";
         throw new DiskException(DiskFailure.InUse, path,
-            $"{disk.Description} holds '{path}', which no store makes; nothing was changed. Give an empty directory "
-            + "or a store's own, or move that file elsewhere.");
+            $"{disk.Description} holds '{path}', which is not a store file; nothing was changed. Use an empty "
+            + "directory or an existing store's directory, or move that file elsewhere.");
     }
 
     /// <summary>The names in a directory, except for the operating system's own files.</summary>

@@ -35,7 +35,7 @@ internal static class DiskErrors
 
     /// <summary>The error for a file system that cannot flush, where no write is ever known to be durable.</summary>
     public static DiskException CannotFlush(string operation, string path) => new(DiskFailure.Io, path,
-        $"Cannot {operation} {path}: its file system cannot say when bytes are on the disk. Put the data directory on "
+        $"Cannot {operation} {path}: its file system does not support flushing to the disk. Put the data directory on "
         + "another file system, such as ext4, XFS, APFS or NTFS.");
 
     public static DiskException Describe(

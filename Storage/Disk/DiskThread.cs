@@ -4,7 +4,7 @@ namespace Orleans.Raft.Storage;
 /// One thread that makes blocking file calls in the order they were asked for. Each call has a task, whose
 /// continuations run on the caller's scheduler, never on this thread.
 /// </summary>
-#pragma warning disable RS0030 // Behind the disk seam: blocking system calls need a thread of their own.
+#pragma warning disable RS0030 // This class is behind IDisk, and blocking system calls need a dedicated thread.
 internal sealed class DiskThread
 {
     private readonly object _lock = new();
@@ -18,7 +18,7 @@ internal sealed class DiskThread
         new Thread(Run) { IsBackground = true, Name = name }.Start();
     }
 
-    /// <summary>Queues a call; the operation and path are for the message if it fails.</summary>
+    /// <summary>Queues a call. The operation and the path are used only in the error message.</summary>
     public Task<T> RunAsync<T>(string operation, string path, Func<T> call)
     {
         var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -74,7 +74,8 @@ internal sealed class DiskThread
 
     private bool TryTake(out Action work)
     {
-        // Waking a sleeping thread costs tens of microseconds, about as much as spinning a little after each call.
+        // Spin briefly before sleeping. Waking a sleeping thread takes tens of microseconds, which is about as long as
+        // the spin.
         var spinner = new SpinWait();
         while (_queued == 0 && !spinner.NextSpinWillYield) spinner.SpinOnce();
         lock (_lock)

@@ -4,8 +4,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// The first 64 bytes of every file of a store: magic (8), version (4), checksum of these 64 bytes (4, counted as
-/// zero), and 48 bytes that depend on the kind of file. Magic, version and checksum keep their places in all versions.
+/// The first 64 bytes of every file of a store: magic (8 bytes), version (4), checksum (4), and 48 bytes that depend on
+/// the kind of file. The checksum covers all 64 bytes, with the checksum field set to zero. Magic, version and checksum
+/// have the same offsets in all versions.
 /// </summary>
 internal static class FileHeader
 {
@@ -33,7 +34,7 @@ internal static class FileHeader
     {
         if (header.Length < Bytes) throw Corruption.Found(path, 0, "the file is shorter than its header");
         if (!header[..magic.Length].SequenceEqual(magic))
-            throw Corruption.Found(path, 0, "it does not begin with the bytes of such a file");
+            throw Corruption.Found(path, 0, "it does not begin with the expected magic bytes");
         Span<byte> copy = stackalloc byte[Bytes];
         header[..Bytes].CopyTo(copy);
         copy[ChecksumOffset..OwnOffset].Clear();

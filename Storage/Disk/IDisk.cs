@@ -6,16 +6,17 @@ namespace Orleans.Raft.Storage;
 /// <see cref="DiskException"/>.
 /// </summary>
 /// <remarks>
-/// Nothing is durable before it is flushed: a file's bytes by <see cref="IDiskFile.FlushAsync"/>, its existence and
-/// name by <see cref="FlushDirectoryAsync"/> of the directory it is in.
+/// Nothing is durable until it is flushed. <see cref="IDiskFile.FlushAsync"/> makes a file's content durable. Calling
+/// <see cref="FlushDirectoryAsync"/> on the parent directory makes the file's existence and name durable.
 /// </remarks>
 public interface IDisk : IAsyncDisposable
 {
     /// <summary>Names this directory in messages.</summary>
     string Description { get; }
 
-    /// <summary>Locks the directory for this process alone until the result is disposed; throws if it is
-    /// locked.</summary>
+    /// <summary>
+    /// Takes an exclusive lock on the directory until the result is disposed. Throws if it is already locked.
+    /// </summary>
     ValueTask<IAsyncDisposable> LockAsync(string path);
 
     ValueTask CreateDirectoryAsync(string path);
@@ -25,12 +26,14 @@ public interface IDisk : IAsyncDisposable
     ValueTask<IReadOnlyList<string>> ListAsync(string directory);
 
     /// <summary>Opens a file for reading and writing.</summary>
-    /// <param name="create">True: make an empty file, replacing one of that name. False: it must exist.</param>
+    /// <param name="create">
+    /// True to create an empty file, replacing any existing one. False to open a file that must already exist.
+    /// </param>
     ValueTask<IDiskFile> OpenAsync(string path, bool create);
 
     ValueTask DeleteAsync(string path);
 
-    /// <summary>Renames a file, replacing one of the new name.</summary>
+    /// <summary>Renames a file, overwriting the destination if it exists.</summary>
     ValueTask RenameAsync(string from, string to);
 
     ValueTask FlushDirectoryAsync(string path);
@@ -49,7 +52,7 @@ public interface IDiskFile : IAsyncDisposable
 
     ValueTask<long> GetLengthAsync();
 
-    /// <summary>Fills the buffer as far as the file reaches; returns the bytes read.</summary>
+    /// <summary>Reads until the buffer is full or the file ends. Returns the number of bytes read.</summary>
     ValueTask<int> ReadAsync(long offset, Memory<byte> buffer);
 
     /// <summary>Writes all bytes. The buffer must not change until this completes.</summary>
@@ -61,8 +64,10 @@ public interface IDiskFile : IAsyncDisposable
     /// <summary>Writes, then flushes, as one request.</summary>
     ValueTask WriteAndFlushAsync(long offset, ReadOnlyMemory<byte> bytes);
 
-    /// <summary>Gives an empty file a length and the space for it, without writing. The file then reads as zeros.
-    /// False if the file system does not do that; the caller then writes the zeros.</summary>
+    /// <summary>
+    /// Preallocates space for an empty file and sets its length, without writing data. The file then reads as zeros.
+    /// Returns false if the file system cannot preallocate; the caller must then write the zeros itself.
+    /// </summary>
     ValueTask<bool> TryAllocateAsync(long length) => new(false);
 }
 

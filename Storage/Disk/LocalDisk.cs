@@ -4,9 +4,10 @@ namespace Orleans.Raft.Storage;
 
 /// <summary>A directory of the machine's file system. Dispose it after the storage that uses it.</summary>
 /// <remarks>
-/// Three threads make the system calls: one serves files opened as <c>*.log</c>, one snapshot files, and one everything
-/// else. So neither preparing segments nor flushing directories delays the log, and a large snapshot does not delay the
-/// next segment. On Unix only their owner can read the files and directories that are made here.
+/// Three threads make the system calls: one for files opened as <c>*.log</c>, one for snapshot files, and one for
+/// everything else. As a result, preparing segments and flushing directories do not delay log writes, and a large
+/// snapshot does not delay the preparation of the next segment. On Unix, new files and directories are readable only by
+/// their owner.
 /// </remarks>
 public sealed class LocalDisk : IDisk
 {
@@ -34,7 +35,7 @@ public sealed class LocalDisk : IDisk
     {
         OwnerOnly.EnsureFile(Full(path));
         SafeFileHandle handle = File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
-        // FileShare.None is a lock on Unix only while the runtime's file locking is not switched off.
+        // On Unix, FileShare.None takes no lock if the runtime's file locking is disabled, so lock explicitly too.
         if (!OperatingSystem.IsWindows() && !UnixSystemCalls.TryLock(handle))
         {
             handle.Dispose();
@@ -52,7 +53,7 @@ public sealed class LocalDisk : IDisk
         foreach (string made in missing)
         {
             OwnerOnly.CreateDirectory(made);
-            // The caller flushes directories inside this one; those above are made durable here.
+            // The caller flushes the directories inside the root. The root and its ancestors are made durable here.
             if (_root.StartsWith(made, StringComparison.Ordinal) && Path.GetDirectoryName(made) is { } parent)
                 FlushDirectory(parent);
         }

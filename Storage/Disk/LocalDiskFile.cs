@@ -5,7 +5,10 @@ namespace Orleans.Raft.Storage;
 /// <summary>A real open file; all its operations run on one <see cref="DiskThread"/>.</summary>
 internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk) : IDiskFile
 {
-    /// <summary>Flushed writes of this size do not stay in the cache: the log is read only at a start.</summary>
+    /// <summary>
+    /// A write of at least this size is dropped from the page cache once it is flushed, because the log is read only at
+    /// startup.
+    /// </summary>
     private const int UncachedBytes = 256 << 10;
 
     private long _length = RandomAccess.GetLength(handle);
@@ -75,7 +78,7 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
     private void Flush()
     {
         if (!flushToDisk) return;
-        // Not RandomAccess.FlushToDisk: it takes errors such as "read-only file system" for "nothing to flush".
+        // RandomAccess.FlushToDisk is not used, because it ignores errors such as "read-only file system".
         if (OperatingSystem.IsWindows()) WindowsSystemCalls.Flush(handle, path);
         else UnixSystemCalls.Flush(handle, path, hasNewLength: _lengthChanged);
         _lengthChanged = false;

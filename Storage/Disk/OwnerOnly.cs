@@ -1,16 +1,18 @@
 namespace Orleans.Raft.Storage;
 
-/// <summary>Makes files and directories that, on Unix, nobody but their owner may read or enter. Those that exist keep
-/// their modes.</summary>
+/// <summary>
+/// Creates files and directories that only their owner can access on Unix. Existing files and directories keep their
+/// permissions.
+/// </summary>
 internal static class OwnerOnly
 {
     private const UnixFileMode ReadAndWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode ReadWriteAndEnter = ReadAndWrite | UnixFileMode.UserExecute;
 
-    /// <summary>Makes an empty file, or empties the one that is there.</summary>
+    /// <summary>Creates an empty file, or truncates an existing one.</summary>
     public static void CreateFile(string path) => Create(path, FileMode.Create);
 
-    /// <summary>Makes an empty file unless there is one.</summary>
+    /// <summary>Creates an empty file if the file does not exist.</summary>
     public static void EnsureFile(string path)
     {
         if (!File.Exists(path)) Create(path, FileMode.OpenOrCreate);

@@ -1,12 +1,14 @@
 namespace Orleans.Raft.Storage;
 
-/// <summary>Names that operating systems, file servers and file managers put into any directory by themselves. They say
-/// nothing about whose directory it is, and no store reads, changes or removes them.</summary>
+/// <summary>
+/// The names of files that operating systems, file servers and file managers create automatically in any directory.
+/// These files do not indicate which program owns the directory. A store never reads, changes or removes them.
+/// </summary>
 internal static class SystemFiles
 {
     private static readonly HashSet<string> s_names = new(StringComparer.OrdinalIgnoreCase)
     {
-        // Linux: a new file system, disk quotas, and what desktops keep.
+        // Linux: created with a new file system, for disk quotas, or by desktop environments.
         "lost+found", "aquota.user", "aquota.group", ".directory", ".Trash",
         // macOS.
         ".DS_Store", ".Spotlight-V100", ".Trashes", ".TemporaryItems", ".fseventsd", ".DocumentRevisions-V100",
@@ -18,8 +20,8 @@ internal static class SystemFiles
         ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "#snapshot",
     };
 
-    // .nfs and .fuse_hidden: a file that was deleted while a process had it open. ._: a file's attributes on a disk
-    // that cannot hold them. .Trash-: a recycle bin of the user with that number.
+    // ".nfs" and ".fuse_hidden" mark files that were deleted while still open. "._" files hold attributes that the file
+    // system cannot store itself. ".Trash-" followed by a user id is that user's recycle bin.
     private static readonly string[] s_beginnings = [".nfs", ".fuse_hidden", "._", ".Trash-"];
 
     public static bool Contains(string name) => s_names.Contains(name)

@@ -3,8 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>What the BCL cannot do on Unix: flush a directory, flush a file and report every error, lock a file in any
-/// case, and manage an open file's space and cache.</summary>
+/// <summary>
+/// Unix file operations that the BCL lacks: flushing a directory, flushing a file without ignoring any error, locking a
+/// file regardless of runtime settings, preallocating space, and dropping cached pages.
+/// </summary>
 internal static partial class UnixSystemCalls
 {
     private const int LockExclusive = 2;
@@ -20,9 +22,11 @@ internal static partial class UnixSystemCalls
     /// <summary>Whether this is Linux with an off_t of 64 bits.</summary>
     private static bool HasLinuxOffsets => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
-    /// <summary>Makes a file's bytes durable, and as much metadata as reading them needs.</summary>
-    /// <param name="hasNewLength">False if the file has the length that it had when it was last flushed: Linux then
-    /// leaves out the rest of the metadata.</param>
+    /// <summary>Makes a file's content durable, along with the metadata needed to read it.</summary>
+    /// <param name="hasNewLength">
+    /// Whether the file's length has changed since the last flush. If not, <c>fdatasync</c> is used on Linux, which
+    /// skips nonessential metadata.
+    /// </param>
     public static void Flush(SafeFileHandle file, string path, bool hasNewLength)
     {
         int descriptor = (int)file.DangerousGetHandle();
@@ -43,7 +47,7 @@ internal static partial class UnixSystemCalls
             throw FlushFailure(Marshal.GetLastPInvokeError(), "flush the directory", path);
     }
 
-    /// <summary>Whether the open file is now locked against every other handle, of this process too.</summary>
+    /// <summary>Tries to lock an open file against all other handles, including those of this process.</summary>
     public static bool TryLock(SafeFileHandle file) =>
         Repeat((int)file.DangerousGetHandle(), static descriptor =>
             flock(descriptor, LockExclusive | LockNonBlocking)) == 0;
@@ -52,14 +56,18 @@ internal static partial class UnixSystemCalls
     public static bool TryAllocate(SafeFileHandle file, long length) =>
         HasLinuxOffsets && fallocate((int)file.DangerousGetHandle(), mode: 0, offset: 0, length) == 0;
 
-    /// <summary>Advises Linux to free the cache of flushed bytes. Nothing depends on whether it does.</summary>
+    /// <summary>
+    /// Advises Linux to drop a flushed range from the page cache. It is harmless if the advice is ignored.
+    /// </summary>
     public static void DropCache(SafeFileHandle file, long offset, long length)
     {
         if (HasLinuxOffsets) _ = posix_fadvise((int)file.DangerousGetHandle(), offset, length, DoNotNeed);
     }
 
-    /// <summary>Makes a system call again as long as a signal interrupts it: until then it has done nothing, and that
-    /// is no failure.</summary>
+    /// <summary>
+    /// Retries a system call while it returns EINTR. A call that a signal interrupted had no effect, so it does not
+    /// count as a failure.
+    /// </summary>
     internal static int Repeat(int descriptor, Func<int, int> call)
     {
         int result;
@@ -72,7 +80,8 @@ internal static partial class UnixSystemCalls
     {
         if (OperatingSystem.IsMacOS())
         {
-            // On macOS, fsync leaves the bytes in the drive's own cache. Network file systems have nothing better.
+            // On macOS, fsync leaves the data in the drive's cache, so try F_FULLFSYNC first. Network file systems do
+            // not support it; for them, fall back to fsync.
             int result = Repeat(descriptor, static descriptor => fcntl(descriptor, FullFlush));
             if (result >= 0) return 0;
             int error = Marshal.GetLastPInvokeError();

@@ -15,6 +15,6 @@ public enum DirectoryContent
     /// <summary>A store, which may be damaged.</summary>
     Store,
 
-    /// <summary>Something else, or a store without its identity.</summary>
+    /// <summary>Unrelated files, or a store whose identity file is missing.</summary>
     Other,
 }

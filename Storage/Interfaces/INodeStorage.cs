@@ -12,8 +12,10 @@ public interface INodeStorage : IAsyncDisposable
     /// <summary>The random identity of this data directory, made when it was created.</summary>
     StoreId StoreId { get; }
 
-    /// <summary>The formation record, as <see cref="WriteFormationAsync"/> wrote it; null before the cluster formed.
-    /// Storage returns it unchanged.</summary>
+    /// <summary>
+    /// The formation record, which describes the cluster that this node belongs to; null before the cluster has formed.
+    /// The storage returns exactly the bytes that were passed to <see cref="WriteFormationAsync"/>.
+    /// </summary>
     ReadOnlyMemory<byte>? Formation { get; }
 
     /// <summary>Writes the formation record, durably; throws if there is one already.</summary>
@@ -31,34 +33,37 @@ public interface INodeStorage : IAsyncDisposable
     StoredReplica FindReplica(GroupId group);
 
     /// <summary>
-    /// Opens the only valid handle to a replica's storage. An older handle to the same group is fenced first. Its
-    /// earlier writes are completed and become part of the recovered state; its later writes are dropped.
+    /// Opens a replica's storage and returns the only valid handle to it. Any older handle to the same group is fenced
+    /// first. Writes submitted to the older handle before that point complete and become part of the recovered state.
+    /// Writes submitted to it afterwards are dropped.
     /// </summary>
     /// <exception cref="ReplicaRefusedException">The replica was removed from this node, or another replica of the
     /// group has its state here. Nothing was changed, and no handle was fenced.</exception>
     ValueTask<IReplicaStorage> OpenReplicaAsync(GroupId group, ReplicaId replica);
 
     /// <summary>
-    /// Removes a replica of a group from this node for good, and with it all replicas of the group that have a lower
-    /// id. Its handle is fenced; its entries, hard state and snapshot are deleted. When this returns, the removal is
-    /// durable, and none of these replicas can ever be opened here again. Open readers keep the snapshot until they are
-    /// disposed. May be repeated.
+    /// Permanently removes a replica from this node, along with all replicas of the same group that have a lower id.
+    /// The replica's handle is fenced, and its entries, hard state and snapshot are deleted. When this returns, the
+    /// removal is durable, and none of these replicas can ever be opened here again. Open readers can still read the
+    /// snapshot until they are disposed. It is safe to repeat this call.
     /// </summary>
     ValueTask RetireReplicaAsync(GroupId group, ReplicaId replica);
 
     /// <summary>
-    /// A number that grows with everything that becomes durable here, and never falls: an older copy of the storage has
-    /// a lower one. Null if the storage has no such number. May be read from any thread.
+    /// A counter that increases with every durable write and never decreases, so an older copy of the storage has a
+    /// lower value. Null if the storage has no such counter. May be read from any thread.
     /// </summary>
     ulong? Written => null;
 
-    /// <summary>Whether another process can open this storage without this one noticing. Linearizable reads must then
-    /// ask <see cref="ConfirmAsync"/> first. False where a lock rules that out.</summary>
+    /// <summary>
+    /// Whether another process can open this storage without this process noticing. If so, linearizable reads must call
+    /// <see cref="ConfirmAsync"/> first. False if a lock keeps other processes out.
+    /// </summary>
     bool NeedsConfirming { get; }
 
     /// <summary>
-    /// Confirms that no other process had opened the node's storage, as of some moment after the call. Calls that wait
-    /// at the same time share one check.
+    /// Confirms that no other process has opened the node's storage. The check runs after this call begins, so an
+    /// earlier result is never reused. Calls that wait at the same time share one check.
     /// </summary>
     /// <exception cref="FencedException">
     /// Another process has opened the storage. The reads that wait for this check must not be answered.
@@ -66,8 +71,8 @@ public interface INodeStorage : IAsyncDisposable
     ValueTask ConfirmAsync();
 
     /// <summary>
-    /// Ends as if the process had crashed: queued writes are discarded and never reach the disk, every handle is
-    /// fenced, and no observer is told anything any more. The lock on the directory is released.
+    /// Closes the storage as if the process had crashed. Queued writes are discarded and never reach the disk, every
+    /// handle is fenced, and observers get no further notifications. The lock on the directory is released.
     /// </summary>
     ValueTask CrashAsync();
 
@@ -109,7 +114,7 @@ public readonly record struct StoredReplica(GroupId Group, ReplicaId Replica, Re
     public bool MayOpen(ReplicaId replica) => replica > Removed && (Replica.IsNone || Replica == replica);
 }
 
-/// <summary>A node's storage at one moment.</summary>
+/// <summary>The status of a node's storage at one point in time.</summary>
 /// <param name="LogBytes">Size of all log segments on disk.</param>
 /// <param name="LiveBytes">Bytes of the log that a restart would need.</param>
 /// <param name="SnapshotFiles">How many snapshots are recorded.</param>
@@ -118,7 +123,7 @@ public readonly record struct StoredReplica(GroupId Group, ReplicaId Replica, Re
 public sealed record StorageStatus(
     long LogBytes, long LiveBytes, int SnapshotFiles, TimeSpan StalledFor, Exception? Failure);
 
-/// <summary>The space of a node's storage.</summary>
+/// <summary>The free and total space of a node's storage.</summary>
 /// <param name="LogReserveBytes">
 /// The free bytes that the log needs to keep writing and to release its old files.
 /// </param>

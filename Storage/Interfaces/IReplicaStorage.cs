@@ -3,8 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>One replica's durable state. <see cref="Submit"/> returns at once, and writes become durable in their
-/// order.</summary>
+/// <summary>
+/// One replica's durable state. <see cref="Submit"/> returns immediately, and writes become durable in the order in
+/// which they were submitted.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaStorage
 {
@@ -12,11 +14,13 @@ public interface IReplicaStorage
 
     ReplicaId Replica { get; }
 
-    /// <summary>Grows with every opening of this replica.</summary>
+    /// <summary>A counter that increases each time this replica is opened.</summary>
     ulong Incarnation { get; }
 
-    /// <summary>False for good once the replica was opened again or removed, or the storage was closed or failed. May
-    /// be read from any thread.</summary>
+    /// <summary>
+    /// Whether this handle is still valid. Becomes permanently false when the replica is reopened or removed, or when
+    /// the storage closes or fails. May be read from any thread.
+    /// </summary>
     bool IsCurrent { get; }
 
     /// <summary>
@@ -26,13 +30,16 @@ public interface IReplicaStorage
     RecoveredReplica Recovered { get; }
 
     /// <summary>
-    /// Queues a write. <paramref name="observer"/> is told once it is durable, or that the storage failed. It is told
-    /// nothing if the handle is fenced or the node crashes. Writes submitted to a fenced handle are dropped.
+    /// Queues a write. <paramref name="observer"/> is notified when the write is durable or the storage fails, but not
+    /// if the handle is fenced or the node crashes. Writes submitted to a fenced handle are dropped.
     /// </summary>
     void Submit(PersistRequest request, IPersistenceObserver observer);
 
-    /// <summary>Starts a snapshot beside those that exist. It counts only once <see cref="RecordSnapshotAsync"/> has
-    /// recorded it, or a write that names its last entry in <see cref="PersistRequest.Snapshot"/> is durable.</summary>
+    /// <summary>
+    /// Starts writing a new snapshot, leaving existing snapshots in place. The new snapshot takes effect only once it
+    /// is durably recorded, either by <see cref="RecordSnapshotAsync"/> or by a write whose
+    /// <see cref="PersistRequest.Snapshot"/> is the snapshot's last entry.
+    /// </summary>
     /// <param name="last">The last entry the snapshot covers.</param>
     ValueTask<ISnapshotWriter> CreateSnapshotAsync(EntryId last);
 
@@ -52,8 +59,8 @@ public interface IReplicaStorage
 }
 
 /// <summary>
-/// Receives the outcome of a replica's writes. It is called during the journal's turn, so it must only record the
-/// outcome, for example by posting to an inbox.
+/// Receives the outcome of a replica's writes. The journal calls it from its write loop, so an implementation must do
+/// no more than record the outcome, for example by posting to an inbox.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPersistenceObserver
@@ -74,22 +81,23 @@ public interface IPersistenceObserver
 public sealed record RecoveredReplica(RaftState State, SnapshotFile? Snapshot);
 
 /// <summary>A snapshot. It covers the group's state up to <paramref name="Last"/>.</summary>
-/// <param name="Replica">The replica that wrote it. A later replica of the group on the same node never uses
-/// it.</param>
+/// <param name="Replica">
+/// The replica that wrote the snapshot. A later replica of the group on the same node never uses this snapshot.
+/// </param>
 /// <param name="Checksum">CRC-32C of the whole content.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotFile(GroupId Group, ReplicaId Replica, EntryId Last, long LengthBytes, uint Checksum);
 
 /// <summary>
-/// Writes one snapshot. If it is disposed before <see cref="FinishAsync"/>, or after that has failed, it leaves nothing
-/// behind. If the disk fails here, only this snapshot is lost.
+/// Writes one snapshot. Disposing the writer deletes the partial snapshot unless <see cref="FinishAsync"/> has
+/// succeeded. A disk error during writing affects only this snapshot.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotWriter : IAsyncDisposable
 {
     long LengthBytes { get; }
 
-    /// <summary>Appends; the buffer must not change until it completes.</summary>
+    /// <summary>Appends bytes to the snapshot. The buffer must not change until the call completes.</summary>
     ValueTask WriteAsync(ReadOnlyMemory<byte> bytes);
 
     /// <summary>Makes the whole snapshot durable.</summary>

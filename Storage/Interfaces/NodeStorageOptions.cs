@@ -7,7 +7,7 @@ namespace Orleans.Raft.Storage;
 /// <summary>How a <see cref="NodeStorage"/> works.</summary>
 public sealed record NodeStorageOptions
 {
-    /// <summary>Where the journal's turns run and observers are called.</summary>
+    /// <summary>The scheduler that runs the journal's write loop and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }
 
     /// <summary>Measures how long a flush takes.</summary>
@@ -20,16 +20,17 @@ public sealed record NodeStorageOptions
     /// stay readable.</summary>
     public int SegmentBytes { get; init; } = 64 << 20;
 
-    /// <summary>Most bytes of one log batch, unless a single request is larger. Default 16 MiB; at least 4
-    /// KiB.</summary>
+    /// <summary>
+    /// The maximum size of a log batch; only a single larger request can exceed it. Default 16 MiB; at least 4 KiB.
+    /// </summary>
     public int MaxBatchBytes { get; init; } = 16 << 20;
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
+    /// <summary>Deliberate bugs that tests enable to prove that they detect them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
-    /// <summary>Every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid setting; empty if the options are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -22,6 +22,6 @@ public sealed record StorageContext
 
     public required ILogger Logger { get; init; }
 
-    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
+    /// <summary>Deliberate bugs that tests enable to prove that they detect them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 }

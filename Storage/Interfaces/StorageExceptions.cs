@@ -19,7 +19,9 @@ public sealed class CorruptionException(string path, long offsetBytes, string me
     public long OffsetBytes { get; } = offsetBytes;
 }
 
-/// <summary>A file was written by a newer version; the message names both.</summary>
+/// <summary>
+/// A file's format is too new for this program. The message gives the found and the supported version.
+/// </summary>
 public sealed class UnsupportedFileVersionException(string path, int found, int understood) : IOException(
     $"{path} has file version {found}; this program understands up to {understood}. Start it with a program at least "
     + "as new as the one that wrote it.")
@@ -29,9 +31,11 @@ public sealed class UnsupportedFileVersionException(string path, int found, int 
     public int Understood { get; } = understood;
 }
 
-/// <summary>A file was written by a program too old for this one; the message names both versions.</summary>
+/// <summary>
+/// A file's format is too old for this program. The message gives the found and the oldest supported version.
+/// </summary>
 public sealed class OutdatedFileVersionException(string path, int found, int oldest) : IOException(
-    $"{path} has file version {found}; this program reads no older one than {oldest}. Nothing was changed. Export the "
+    $"{path} has file version {found}; this program needs at least version {oldest}. Nothing was changed. Export the "
     + "data with the program that wrote it, start this one with empty data directories, and import it there.")
 {
     public int Found { get; } = found;

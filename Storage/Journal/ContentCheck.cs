@@ -2,7 +2,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>Compares a snapshot's content with its checksum if it is read from start to end.</summary>
+/// <summary>
+/// Verifies a snapshot's checksum as its content is read. This works only for sequential reads from start to end.
+/// </summary>
 internal sealed class ContentCheck(SnapshotFile file)
 {
     private long _checkedBytes;

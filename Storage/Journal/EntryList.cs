@@ -18,7 +18,7 @@ internal sealed class EntryList
 
     public ReadOnlySpan<LogEntry> Items => _items.AsSpan(_start, Count);
 
-    /// <summary>The entries from one index to another, both included and both in the list.</summary>
+    /// <summary>Returns an inclusive range of entries. Both indexes must be in the list.</summary>
     public ReadOnlySpan<LogEntry> Slice(LogIndex first, LogIndex last) =>
         Items.Slice((int)(first - First), (int)(last - first) + 1);
 

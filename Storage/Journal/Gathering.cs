@@ -3,11 +3,12 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Decides when a journal's next batch begins, for writers with a high fixed cost per batch, such as a database
-/// transaction. The groups of one batch are answered together, and soon write again. If the next batch began with the
-/// first of those writes, it would be nearly empty, and the other groups would wait for two batches. So the groups that
-/// are writing are counted at the end of each batch, and the next batch waits for the smaller of the last two counts.
-/// It never waits longer than the last batch took. A group that writes alone never waits.
+/// Delays a journal's next batch so that more groups can join it. This helps writers with a high fixed cost per batch,
+/// such as a database transaction. The groups in a batch are all answered together and soon write again. If the first
+/// of those writes started the next batch, that batch would be nearly empty, and the other groups would wait for two
+/// batches. To avoid this, the writing groups are counted after each batch, and the smaller of the last two counts is
+/// the number of groups to wait for. The wait is never longer than the last batch took. A group that writes alone never
+/// waits.
 /// </summary>
 /// <param name="sync">The journal's lock.</param>
 /// <param name="limit">The longest wait.</param>
@@ -32,8 +33,10 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
     private bool IsGathered => _queuedGroups.Count >= _expectedGroups || _queuedGroups.Count == 0 || _mustNotWait
         || _isOver;
 
-    /// <summary>Completes when the expected groups have written, or are late; null if there is nobody to wait
-    /// for.</summary>
+    /// <summary>
+    /// Returns a task that completes when the expected number of groups have queued a write or the wait times out.
+    /// Returns null if there is no need to wait.
+    /// </summary>
     public Task? Begin()
     {
         TimeSpan left = _window - time.GetElapsedTime(_batchEnded);
@@ -50,7 +53,9 @@ internal sealed class Gathering(Lock sync, TimeProvider time, TimeSpan limit)
         }
     }
 
-    /// <summary>Takes note of a request. Only writes wait for others. Call it under the lock.</summary>
+    /// <summary>
+    /// Records a queued request. Any request other than a write ends the wait. Call it under the lock.
+    /// </summary>
     public void Queued(in JournalRequest request)
     {
         if (request.Kind == JournalRequestKind.Persist) _queuedGroups.Add(request.Replica!.Group);

@@ -3,12 +3,12 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Where a <see cref="Journal"/> puts its batches: a log on a disk, or the tables of a database. The journal decides
-/// what is stored; the writer only knows how. Unless a member says otherwise, only the journal's turn calls it.
+/// Writes the batches of a <see cref="Journal"/> to a log on a disk or to database tables. The journal decides what to
+/// store, and the writer decides how. Unless stated otherwise, members are called only from the journal's turn.
 /// </summary>
 internal interface IBatchWriter
 {
-    /// <summary>Names the disk or database, for people. May be read from any thread.</summary>
+    /// <summary>A human-readable name of the disk or database. May be read from any thread.</summary>
     string Description { get; }
 
     /// <summary>The most bytes that one write may have, as <see cref="BytesOf"/> counts them.</summary>
@@ -33,9 +33,11 @@ internal interface IBatchWriter
     /// <summary>Adds the formation record to the batch, in place of an earlier one.</summary>
     void WriteFormation(byte[] formation);
 
-    /// <summary>Adds a group's meta data to the batch, in place of the earlier one. Entries that its snapshot covers
-    /// are forgotten.</summary>
-    /// <param name="forgetsEntries">Whether all stored entries are forgotten.</param>
+    /// <summary>
+    /// Adds a group's metadata to the batch, replacing its earlier metadata. Entries covered by the snapshot in the new
+    /// metadata are discarded.
+    /// </summary>
+    /// <param name="forgetsEntries">True to discard all stored entries of the group.</param>
     void WriteMeta(GroupId group, in GroupMeta meta, bool forgetsEntries = false);
 
     /// <summary>Adds entries to the batch. They replace all stored entries from the first one's index on.</summary>

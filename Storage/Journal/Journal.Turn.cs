@@ -2,7 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>The journal's turn: it writes one batch at a time, and decides what each request stores.</summary>
+/// <summary>
+/// The journal's write loop, one run of which is called a turn. It writes one batch at a time, and decides what each
+/// request stores.
+/// </summary>
 internal sealed partial class Journal
 {
     // Only the turn uses these.
@@ -178,8 +181,9 @@ internal sealed partial class Journal
         _inFlight.Clear();
     }
 
-    /// <summary>Tells the register that a snapshot is recorded, unless the batch or an earlier one recorded another in its
-    /// place.</summary>
+    /// <summary>
+    /// Marks a snapshot as recorded in the snapshot register, unless this batch or an earlier one has superseded it.
+    /// </summary>
     private void TellRecorded(SnapshotFile snapshot)
     {
         if (_writer.GroupOf(snapshot.Group).Meta.Snapshot == snapshot) _snapshots.Recorded(snapshot);

@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// A node's journal, on a disk or in a database, shared by all its groups. Any thread may queue requests. One turn at a
-/// time runs on the scheduler. It writes all queued requests as one batch, answers them, and continues with the
-/// requests that arrived meanwhile.
+/// A node's journal, on a disk or in a database, shared by all its groups. Any thread may queue requests. A write loop
+/// on the scheduler writes all queued requests as one batch, answers them, and continues with the requests that arrived
+/// meanwhile. One run of this loop is called a turn, and only one turn runs at a time.
 /// </summary>
 internal sealed partial class Journal
 {
@@ -51,8 +51,10 @@ internal sealed partial class Journal
     /// <summary>The formation record that is durable; null if none is.</summary>
     public ReadOnlyMemory<byte>? Formation => _formation is { } formation ? (ReadOnlyMemory<byte>?)formation : null;
 
-    /// <summary>Why the journal ended: a <see cref="FencedException"/> if it was closed or another opening took over,
-    /// else the failure; null while it works.</summary>
+    /// <summary>
+    /// Why the journal ended; null while it is running. This is a <see cref="FencedException"/> if the storage was
+    /// closed or was opened elsewhere, and otherwise the failure that stopped the journal.
+    /// </summary>
     public Exception? Ended => _ended;
 
     /// <summary>How long the batch under way has taken.</summary>
@@ -70,14 +72,13 @@ internal sealed partial class Journal
         }
     }
 
-    /// <summary>The replica of a group whose state is stored, and the highest one that was removed.</summary>
+    /// <summary>The id of the group's stored replica, and the highest id among its removed replicas.</summary>
     public (ReplicaId Replica, ReplicaId Removed) IdentityOf(GroupId group)
     {
         lock (_lock) return _replicas.IdentityOf(group);
     }
 
-    /// <summary>Fences the older handle, then queues the opening behind everything that the older handle
-    /// wrote.</summary>
+    /// <summary>Fences the older handle, then queues the open request after all of that handle's writes.</summary>
     public async ValueTask<ReplicaStorage> OpenReplicaAsync(GroupId group, ReplicaId id)
     {
         RequireId(id);
@@ -138,8 +139,9 @@ internal sealed partial class Journal
     }
 
     /// <summary>
-    /// Ends the journal; only the first reason is kept. No further write is acknowledged. After a failure all observers
-    /// are told. After a <see cref="FencedException"/> they are not, as if the process had died.
+    /// Ends the journal, so that no further write is acknowledged. Only the first reason is kept. Observers are
+    /// notified of the reason unless it is a <see cref="FencedException"/>. In that case they hear nothing, as if the
+    /// process had died.
     /// </summary>
     public void End(Exception reason)
     {

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// One group's state in a journal, as a restart would find it once the current batch is written. Only the journal's
-/// turn uses it. Entries share their payloads with the core.
+/// One group's state in a journal, as recovery would find it once the current batch is written. Only the journal's turn
+/// uses it. Entry payloads are shared with the Raft core, not copied.
 /// </summary>
 internal abstract class JournalGroup(GroupId group)
 {
@@ -35,8 +35,10 @@ internal abstract class JournalGroup(GroupId group)
         return null;
     }
 
-    /// <summary>Replaces the group's meta data, and forgets the entries that its snapshot covers, or all of
-    /// them.</summary>
+    /// <summary>
+    /// Replaces the group's metadata and discards the entries that its snapshot covers. If
+    /// <paramref name="forgetsEntries"/> is true, discards all entries.
+    /// </summary>
     protected void ReplaceMeta(in GroupMeta meta, bool forgetsEntries)
     {
         Meta = meta;

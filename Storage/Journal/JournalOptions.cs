@@ -6,16 +6,18 @@ namespace Orleans.Raft.Storage;
 /// <summary>How a <see cref="Journal"/> works.</summary>
 internal sealed record JournalOptions
 {
-    /// <summary>Where turns run and observers are called.</summary>
+    /// <summary>The scheduler that runs the journal's write loop and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }
 
     public required TimeProvider Time { get; init; }
 
     public required ILogger Logger { get; init; }
 
-    /// <summary>How long a batch may wait for groups that were writing just before. If zero, it never waits.</summary>
+    /// <summary>
+    /// How long a batch may be delayed so that recently active groups can join it. Zero disables the delay.
+    /// </summary>
     public TimeSpan GatherLimit { get; init; }
 
-    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
+    /// <summary>Deliberate bugs that tests enable to prove that they detect them. Default none.</summary>
     public FaultPoints Faults { get; init; }
 }

@@ -7,7 +7,7 @@ internal enum JournalRequestKind
     /// <summary>A replica's write.</summary>
     Persist,
 
-    /// <summary>A replica is opened, once more or for the first time.</summary>
+    /// <summary>A replica is opened or reopened.</summary>
     Open,
 
     /// <summary>A replica is removed for good.</summary>
@@ -24,7 +24,7 @@ internal enum JournalRequestKind
 }
 
 /// <summary>One thing that a <see cref="Journal"/> is asked to make durable.</summary>
-/// <param name="Snapshot">The finished snapshot that the write installs, or that is to be recorded.</param>
+/// <param name="Snapshot">The finished snapshot that this request installs or records.</param>
 /// <param name="Retired">The replica to remove. Replicas of its group with a lower id are removed too.</param>
 /// <param name="Completion">Completes with the request. Null for writes: their observer is told instead.</param>
 internal readonly record struct JournalRequest(

@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Which replica of each group has its state in a storage, which replicas were removed, and which handle is valid. It
-/// already reflects all queued requests, because a new request is written after them. Used under the journal's lock.
+/// Tracks, for each group, which replica is stored, which replicas were removed, and which handle is valid. Queued
+/// requests take effect here before they are durable, because any new request will be written after them. Used under
+/// the journal's lock.
 /// </summary>
 internal sealed class ReplicaRegister(FaultPoints faults)
 {
@@ -13,7 +14,7 @@ internal sealed class ReplicaRegister(FaultPoints faults)
 
     public IReadOnlyCollection<ReplicaStorage> Handles => _handles.Values;
 
-    /// <summary>The replica of a group whose state is stored, and the highest one that was removed.</summary>
+    /// <summary>The id of the group's stored replica, and the highest id among its removed replicas.</summary>
     public (ReplicaId Replica, ReplicaId Removed) IdentityOf(GroupId group) => _identities.GetValueOrDefault(group);
 
     /// <summary>Records a group's stored replica ids when the storage is opened.</summary>
@@ -29,7 +30,7 @@ internal sealed class ReplicaRegister(FaultPoints faults)
         if (id <= removed && !faults.Has(FaultPoint.RemovedReplicaOpened))
             throw new ReplicaRefusedException($"{group} {id} was removed from this node, which never opens it again.");
         if (!stored.IsNone && stored != id)
-            throw new ReplicaRefusedException($"{group} {id} cannot be opened: the state here is that of {stored}. "
+            throw new ReplicaRefusedException($"{group} {id} cannot be opened: this node still stores {stored}. "
                 + "It must be removed first.");
         _identities[group] = (id, removed);
         if (_handles.TryGetValue(group, out ReplicaStorage? older) && !faults.Has(FaultPoint.FencedInstanceWrites))

@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// One incarnation's handle to a replica's storage, on a disk or in a database: whether it is still valid, what it
-/// found when it was opened, and who is told of its writes.
+/// A handle to a replica's storage, on a disk or in a database. Each time the replica is opened, it gets a new handle.
+/// The handle tracks its own validity, the recovered state, and the observer of its writes.
 /// </summary>
 internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journal, SnapshotRegister snapshots)
     : IReplicaStorage
@@ -25,7 +25,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
     public bool IsCurrent => !_fenced && _stopped is null;
 
     public RecoveredReplica Recovered => _recovered
-        ?? throw new InvalidOperationException("The opening has not completed, or a write was submitted already.");
+        ?? throw new InvalidOperationException("The replica is not open yet, or a write was already submitted.");
 
     public SnapshotFile? Snapshot =>
         snapshots.RecordedOf(group) is { } file && file.Replica == id ? file : null;
@@ -39,7 +39,9 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
     /// </summary>
     internal Exception? Refusal => _stopped;
 
-    /// <summary>The observer of the last write; it is told of a failure even when nothing is under way.</summary>
+    /// <summary>
+    /// The observer of the last write. It is notified of a storage failure even if no write is pending.
+    /// </summary>
     internal IPersistenceObserver? Observer { get; private set; }
 
     public void Submit(PersistRequest request, IPersistenceObserver observer)
@@ -48,7 +50,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         ArgumentNullException.ThrowIfNull(observer);
         journal.RequireSize(request);
         RequireContiguous(request.Entries.Span);
-        _recovered = null; // The core has it now. This reference would keep compacted entries in memory.
+        _recovered = null; // The Raft core owns this state now. Keeping it would hold compacted entries in memory.
         SnapshotFile? installed = null;
         if (request.Snapshot is { } last && !_fenced)
         {
@@ -70,7 +72,8 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         ThrowIfNotCurrent();
         RequireOwn(file);
         if (snapshots.IsSuperseded(file)) return ValueTask.CompletedTask;
-        // Checked again: an installed snapshot may supersede this one at any moment, and then its file is removed.
+        // Check IsSuperseded again: a snapshot from the leader may supersede this one at any moment, which removes this
+        // one's file.
         Invariant.Require(snapshots.IsFinished(file) || snapshots.IsSuperseded(file),
             $"{group} would record snapshot {file.Last}, but there is no finished file of it");
         return journal.RecordSnapshotAsync(this, file);
@@ -122,7 +125,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         {
             observer.StorageFailed(failure);
         }
-#pragma warning disable CA1031 // The others must still be told.
+#pragma warning disable CA1031 // The remaining observers must still be notified.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
@@ -144,7 +147,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         ArgumentNullException.ThrowIfNull(file);
         if (file.Group != group || file.Replica != id)
         {
-            throw new ArgumentException($"The snapshot is of {file.Group} {file.Replica}, this is {group} {id}.",
+            throw new ArgumentException($"The snapshot belongs to {file.Group} {file.Replica}, not to {group} {id}.",
                 nameof(file));
         }
     }

@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// The snapshots of a node, on a disk or in a database: which are finished, which one the journal names for each group,
-/// and who reads them. A snapshot that nobody needs or reads any more is removed.
+/// Tracks the snapshots of a node, on a disk or in a database, and their readers. A snapshot is "finished" once it is
+/// fully written, and "recorded" once the journal refers to it as its group's current snapshot. A snapshot is removed
+/// when it is no longer needed and has no readers.
 /// </summary>
 internal abstract class SnapshotRegister
 {
@@ -18,14 +19,14 @@ internal abstract class SnapshotRegister
         public SnapshotFile File => file;
 
         /// <summary>
-        /// Whether the journal names this snapshot. Invariant: true for at most one snapshot of a group.
+        /// Whether this snapshot is recorded in the journal. Invariant: true for at most one snapshot of a group.
         /// </summary>
         public bool IsRecorded { get; set; }
 
         public int Readers { get; set; }
     }
 
-    /// <summary>How many snapshots the journal names.</summary>
+    /// <summary>The number of snapshots recorded in the journal.</summary>
     public int RecordedCount
     {
         get
@@ -37,13 +38,13 @@ internal abstract class SnapshotRegister
     /// <summary>Guards the state of this class and of derived classes.</summary>
     protected Lock Sync { get; } = new();
 
-    /// <summary>The snapshot that the journal names for a group; null if there is none.</summary>
+    /// <summary>The group's recorded snapshot; null if there is none.</summary>
     public SnapshotFile? RecordedOf(GroupId group)
     {
         lock (Sync) return KeptOf(group).Find(kept => kept.IsRecorded)?.File;
     }
 
-    /// <summary>The finished snapshot that ends with an entry; null if there is none.</summary>
+    /// <summary>The finished snapshot that ends with the given entry; null if there is none.</summary>
     public SnapshotFile? FindFinished(GroupId group, EntryId last)
     {
         lock (Sync) return KeptOf(group).FindLast(kept => kept.File.Last == last)?.File;
@@ -97,7 +98,7 @@ internal abstract class SnapshotRegister
         foreach (Kept kept in unread) Remove(kept.File);
     }
 
-    /// <summary>Starts a snapshot that ends with an entry.</summary>
+    /// <summary>Starts writing a snapshot that ends with the given entry.</summary>
     public abstract ValueTask<ISnapshotWriter> CreateAsync(ReplicaStorage replica, EntryId last);
 
     /// <summary>Opens a finished snapshot, which stays readable until the reader is disposed.</summary>
@@ -110,14 +111,14 @@ internal abstract class SnapshotRegister
     /// <summary>Where a snapshot's content is, for messages.</summary>
     protected abstract string PlaceOf(SnapshotFile file);
 
-    /// <summary>Registers the snapshot that the journal names for a group when the storage is opened.</summary>
+    /// <summary>Registers a group's recorded snapshot while the storage is being opened.</summary>
     protected void Recover(SnapshotFile recorded)
     {
         lock (Sync) _kept[recorded.Group] = [new Kept(recorded) { IsRecorded = true }];
     }
 
     /// <summary>
-    /// Registers a finished snapshot. False if nobody needs it: a newer one is recorded by now, or it is here already.
+    /// Registers a finished snapshot. Returns false if it has been superseded or is already registered.
     /// </summary>
     protected bool TryAdd(SnapshotFile file)
     {

@@ -3,7 +3,7 @@ namespace Orleans.Raft.Storage;
 /// <summary>Tracks how long a disk or a database is taking to answer, and why. May be read from any thread.</summary>
 internal sealed class Stall(TimeProvider time)
 {
-    // The longest wait that ended in each second of the last minute. Guarded by itself.
+    // For each second of the last minute, the longest wait that ended in it. The array is its own lock.
     private readonly (long Second, TimeSpan Longest)[] _seconds = new (long, TimeSpan)[60];
 
     // The timestamp at which the wait began, plus one; 0 if there is no wait.

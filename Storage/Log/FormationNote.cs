@@ -4,14 +4,14 @@ using System.ComponentModel;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// A note in front of a formation record, for data that version 0.1.0 does not know. Its layout is magic (4), whether
-/// the note is binding (1), length (4), content.
+/// A prefix to a formation record, for data that version 0.1.0 does not understand. The layout is: magic (4 bytes), a
+/// "binding" flag (1), length (4), content. A binding note is one that version 0.1.0 must not ignore.
 /// </summary>
 /// <remarks>
-/// Version 0.1.0 refuses unknown files, kinds of record and fields, but it reads only the last formation record of its
-/// log. So the log writes a note as a formation record of its own, directly before the real one and in the same batch.
-/// Version 0.1.0 then opens the directory, and drops the note when it writes the record again. A binding note stays in
-/// one piece with its record, so that version 0.1.0 refuses both.
+/// Version 0.1.0 refuses unknown files, record kinds and fields, but it reads only the last formation record in its
+/// log. A non-binding note is therefore written as a separate formation record, directly before the real one and in the
+/// same batch. Version 0.1.0 can then open the directory, and drops the note when it rewrites the record. A binding
+/// note is written as part of the real record, so version 0.1.0 refuses that record.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FormationNote
@@ -20,7 +20,9 @@ public static class FormationNote
     private const int LengthOffset = 5;
     private const int HeaderBytes = 9;
 
-    /// <summary>A formation record begins with its version, which is never 255.</summary>
+    /// <summary>
+    /// Distinguishes a note from a formation record, whose first byte is its version and is never 255.
+    /// </summary>
     private static ReadOnlySpan<byte> Magic => [0xff, (byte)'N', (byte)'T', 1];
 
     /// <summary>Puts a note in front of a record.</summary>
@@ -36,7 +38,9 @@ public static class FormationNote
         ? (formation[HeaderBytes..end], formation[end..])
         : (null, formation);
 
-    /// <summary>How many bytes at the start the log writes as a record of their own; 0 if none.</summary>
+    /// <summary>
+    /// The length of a leading non-binding note, which the log writes as a separate record; 0 if there is none.
+    /// </summary>
     internal static int SeparateBytes(ReadOnlySpan<byte> formation) =>
         LengthOf(formation) is > 0 and var end && formation[BindingOffset] == 0 ? end : 0;
 

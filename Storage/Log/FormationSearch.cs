@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Finds the formation record in a log that another process may be writing to. The log only ever writes the record again
-/// in a newer segment, and removes the older one afterwards. So a search from the oldest segment to the newest one never
-/// misses it.
+/// Finds the formation record in a log that another process may be writing to. The record only ever moves to a newer
+/// segment, and the old segment is removed only after the copy is written. A search from the oldest segment to the
+/// newest therefore cannot miss the record.
 /// </summary>
 internal static class FormationSearch
 {
@@ -20,7 +20,7 @@ internal static class FormationSearch
         return null;
     }
 
-    /// <summary>The oldest segment that is newer than another one; null if there is none.</summary>
+    /// <summary>The oldest segment after <paramref name="last"/>; null if there is none.</summary>
     private static async ValueTask<ulong?> FindNextAsync(IDisk disk, ulong last) =>
         (await disk.ListAsync(DataDirectory.LogDirectory))
             .Select(name => SegmentSupply.TryParseName(name, out ulong id) && id > last ? id : (ulong?)null).Min();
@@ -34,7 +34,7 @@ internal static class FormationSearch
             await file.ReadAsync(0, content);
             return content;
         }
-        // The log has removed this segment meanwhile, because it no longer needs it.
+        // The other process no longer needs this segment, and has removed it since it was listed.
         catch (DiskException failure) when (failure.Failure == DiskFailure.NotFound)
         {
             return [];

@@ -48,7 +48,7 @@ internal sealed class GroupLog(GroupId group) : JournalGroup(group)
     /// Copies this group's live records from the segment <paramref name="from"/> into the batch, as many as fit. The
     /// copied records then belong to <paramref name="to"/>.
     /// </summary>
-    /// <param name="atLeastOne">Whether the first record is written even if it is larger than the room.</param>
+    /// <param name="atLeastOne">True to copy the first record even if it exceeds the size limit.</param>
     public void Carry(LogSegment from, LogSegment to, LogBuffer buffer, long limitBytes, bool atLeastOne)
     {
         if (_metaSegment == from && (atLeastOne || buffer.LengthBytes + LogFormat.MetaBytes <= limitBytes))
@@ -71,7 +71,7 @@ internal sealed class GroupLog(GroupId group) : JournalGroup(group)
             AddRange(i, carried);
             MergeAround(i);
             if (carried.Last < range.Last) return;
-            i = -1; // Merging may have moved the ranges; there are few.
+            i = -1; // Start over, since merging may have moved the ranges. The list is short.
         }
     }
 

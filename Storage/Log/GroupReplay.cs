@@ -3,9 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// One group's state while the log is replayed. The oldest segments were removed, so an entry may be read before its
-/// predecessor. Either the predecessor was carried to a later place in the log, or a later snapshot covers it. Only the
-/// final result must be free of gaps.
+/// One group's state while the log is replayed. Because old segments get removed, replay may reach an entry without
+/// having seen its predecessor. In that case the predecessor was either copied to a later position in the log or is
+/// covered by a later snapshot. Only the final result must be free of gaps.
 /// </summary>
 internal sealed class GroupReplay(GroupId group)
 {
@@ -36,7 +36,7 @@ internal sealed class GroupReplay(GroupId group)
     /// <summary>Forgets the entries from an index on.</summary>
     public void TruncateFrom(ulong index)
     {
-        // There may be few entries, far apart: this never takes more steps than there are entries.
+        // The indexes may be sparse, so iterate over the index range or over the entries, whichever is shorter.
         if (index <= _last && _last - index < (ulong)_entries.Count)
         {
             for (ulong at = index; at <= _last; at++) _entries.Remove(at);
@@ -68,7 +68,7 @@ internal sealed class GroupReplay(GroupId group)
     /// <summary>Returns the group's replayed state. Throws if one of its entries is missing.</summary>
     public GroupLog Complete(string logPath)
     {
-        if (_metaSegment is null) throw Corruption.Found(logPath, 0, $"{group} has entries, but no record of its own");
+        if (_metaSegment is null) throw Corruption.Found(logPath, 0, $"{group} has entries, but no metadata record");
         var log = new GroupLog(group);
         log.SetMeta(_meta, forgetsEntries: false, _metaSegment);
         var run = new List<LogEntry>();

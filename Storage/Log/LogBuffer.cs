@@ -5,9 +5,9 @@ namespace Orleans.Raft.Storage;
 
 /// <summary>The batch that is being composed. The memory is reused: no allocation per batch, record or entry.</summary>
 /// <remarks>
-/// A batch is written as whole pages: it begins with the bytes that are already in its first page, and ends with zeros.
-/// If only a part of a page were written, the system would have to read the rest from the disk first, unless it is in
-/// memory. Pages of a recycled file seldom are.
+/// A batch is written as whole pages: it is preceded by the existing content of its first page, and padded with zeros.
+/// Writing a partial page would force the operating system to read the rest of that page from disk unless it is cached,
+/// and the pages of a recycled file are rarely cached.
 /// </remarks>
 internal sealed class LogBuffer(uint seed)
 {
@@ -17,7 +17,7 @@ internal sealed class LogBuffer(uint seed)
     private byte[] _bytes = NewArray(64 << 10);
     private int _length;
 
-    /// <summary>Bytes of the batch's first page that are written already.</summary>
+    /// <summary>The number of already written bytes that precede the batch in its first page.</summary>
     public int LeadBytes { get; private set; }
 
     /// <summary>Whether the batch has no records.</summary>
@@ -46,11 +46,15 @@ internal sealed class LogBuffer(uint seed)
         _length = LeadBytes + LogFormat.BatchHeaderBytes;
     }
 
-    /// <summary>Completes the batch, which then has its final length.</summary>
-    /// <param name="fileBytes">Length of the file from the batch's first page on. A page beyond the file's end needs no
-    /// zeros.</param>
-    /// <returns>The pages to be written, <see cref="LeadBytes"/> before the batch's place; valid until the next
-    /// <see cref="Follow"/> or <see cref="Begin"/>.</returns>
+    /// <summary>Fills in the batch header and pads the batch to its final length.</summary>
+    /// <param name="fileBytes">
+    /// The number of bytes from the start of the batch's first page to the end of the file. If the last page would
+    /// extend past the end of the file, it is not padded to a full page.
+    /// </param>
+    /// <returns>
+    /// The pages to write, which start <see cref="LeadBytes"/> bytes before the batch's offset in the file. Valid until
+    /// the next <see cref="Follow"/> or <see cref="Begin"/>.
+    /// </returns>
     public ReadOnlyMemory<byte> Seal(in BatchHeader header, long fileBytes)
     {
         int bodyLength = LengthBytes - LogFormat.BatchHeaderBytes;
@@ -116,7 +120,7 @@ internal sealed class LogBuffer(uint seed)
         formation.CopyTo(record[LogFormat.FormationHeaderBytes..]);
     }
 
-    // Pinned, so that writing needs no pin of its own; on the pinned heap an array is never moved.
+    // An array on the pinned heap never moves, so it need not be pinned for each write.
     private static byte[] NewArray(int length) => GC.AllocateUninitializedArray<byte>(length, pinned: true);
 
     private Span<byte> Reserve(int count)

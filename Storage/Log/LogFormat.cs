@@ -4,14 +4,15 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// The bytes of a log segment, version 2, little-endian: a <see cref="FileHeader"/> with segment id (8) and store id
-/// (16), then batches, each at a multiple of 8: magic (4), checksum (4) of all that follows, segment id (8), sequence
-/// (8), first segment still needed (8), body length (4), flags (4), body. The checksum starts from the store id, so
-/// neither another store's batch nor a value that looks like a batch passes the check.
+/// The format of a log segment, version 2, little-endian. A segment starts with a <see cref="FileHeader"/> that holds
+/// the segment id (8 bytes) and the store id (16). Batches follow, each aligned to 8 bytes. A batch consists of: magic
+/// (4), checksum of the rest of the batch (4), segment id (8), sequence (8), first segment still needed (8), body
+/// length (4), flags (4), body. The checksum is seeded with the store id, so neither another store's batch nor a stored
+/// value that looks like a batch passes the check.
 /// </summary>
 internal static class LogFormat
 {
-    /// <summary>Version 1 had no ids of replicas, and is not read.</summary>
+    /// <summary>The current format version. Version 1 had no replica ids and is no longer supported.</summary>
     public const int Version = 2;
 
     public const int SegmentHeaderBytes = FileHeader.Bytes;
@@ -63,7 +64,7 @@ internal static class LogFormat
         return header;
     }
 
-    /// <summary>Throws unless this is the header of that segment of that store.</summary>
+    /// <summary>Throws unless the header is valid and has the given segment id and store id.</summary>
     public static void CheckSegmentHeader(string path, ReadOnlySpan<byte> header, ulong id, StoreId store)
     {
         FileHeader.Check(path, header, SegmentMagic, Version, Version);
@@ -130,7 +131,7 @@ internal readonly record struct BatchHeader(ulong SegmentId, ulong Sequence, ulo
 /// <summary>The kinds of record in a batch. A new kind needs a new file version.</summary>
 internal enum RecordKind : byte
 {
-    /// <summary>Everything about a group except its entries. The last one counts.</summary>
+    /// <summary>All state of a group except its entries. The group's latest record of this kind wins.</summary>
     Meta = 1,
 
     /// <summary>Entries that a replica wrote. They replace all that are stored from the first one's index on.</summary>
@@ -140,7 +141,7 @@ internal enum RecordKind : byte
     /// nothing.</summary>
     Carried = 3,
 
-    /// <summary>The formation record, or its <see cref="FormationNote"/>. The last one counts.</summary>
+    /// <summary>The formation record, or its <see cref="FormationNote"/>. The latest formation record wins.</summary>
     Formation = 4,
 }
 

@@ -4,9 +4,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>The content of the log when it is opened.</summary>
-/// <param name="Segments">In order; the last one is written next.</param>
+/// <param name="Segments">The segments, oldest first. New batches are appended to the last one.</param>
 /// <param name="LastPage">The bytes that are already in the page where the next batch begins.</param>
-/// <param name="Prepared">A further segment that is not written yet.</param>
+/// <param name="Prepared">The next segment, if it has been created but holds no batch yet.</param>
 internal sealed record RecoveredLog(
     List<LogSegment> Segments, byte[] LastPage, LogSegment? Prepared, ulong NextSequence,
     SortedDictionary<GroupId, GroupLog> Groups, byte[]? Formation, LogSegment? FormationSegment);
@@ -28,12 +28,14 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
     private byte[]? _formation;
     private LogSegment? _formationSegment;
 
-    /// <summary>One segment's batches, as far as they are valid.</summary>
+    /// <summary>The result of scanning a segment up to its last valid batch.</summary>
     /// <param name="Last">The last valid batch; null if there is none.</param>
     private readonly record struct Scan(LogSegment Segment, BatchHeader? Last);
 
-    /// <summary>Throws <see cref="CorruptionException"/> or <see cref="UnsupportedFileVersionException"/> before
-    /// anything is changed.</summary>
+    /// <summary>
+    /// Recovers the log. If it throws <see cref="CorruptionException"/> or
+    /// <see cref="UnsupportedFileVersionException"/>, nothing on disk has been changed.
+    /// </summary>
     public async ValueTask<RecoveredLog> RunAsync()
     {
         try
@@ -110,7 +112,7 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
                     "the batch here is unreadable, but the next segment has later ones");
             if (scan.Last is not { } last)
                 throw Corruption.Found(segment.Path, LogFormat.SegmentHeaderBytes,
-                    $"its batches do not go on with {expected}, where the segment before ends");
+                    $"it does not start with batch {expected}, which must follow the previous segment");
             expected = last.Sequence + 1;
         }
     }
@@ -213,7 +215,7 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
         return replay;
     }
 
-    /// <summary>Overwrites what follows the last batch, and flushes everything that was replayed.</summary>
+    /// <summary>Zeroes the file after the last valid batch, and flushes everything that was replayed.</summary>
     private async ValueTask MakeDurableAsync(LogSegment head, ulong firstSegment)
     {
         await LoadAsync(head);
@@ -233,9 +235,9 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
                 await head.File.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, last - offset + 1)));
         }
         if (faults.Has(FaultPoint.RecoveredNotFlushed)) return;
-        // If a flush failed before the restart, the page cache may hold the last batch and treat it as written. Another
-        // flush would skip it, so it is written again. Batches are flushed one by one, so only the last segment is
-        // affected.
+        // If a flush failed before the restart, the last batch may exist only in cached pages that are marked clean.
+        // Another flush would skip those pages, so write the data again. Only the last segment can be affected, because
+        // each batch is flushed before the next is written.
         for (int offset = 0; offset < end; offset += RewriteBytes)
             await head.File.WriteAsync(offset, _content.AsMemory(offset, Math.Min(RewriteBytes, end - offset)));
         foreach (LogSegment segment in _open.Values.Where(segment => segment.Id >= firstSegment))
@@ -274,7 +276,7 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
             _content = GC.AllocateUninitializedArray<byte>((int)segment.LengthBytes);
         int length = await segment.File.ReadAsync(0, _content.AsMemory(0, (int)segment.LengthBytes));
         if (length != segment.LengthBytes)
-            throw Corruption.Found(segment.Path, length, "the file ends before its length");
+            throw Corruption.Found(segment.Path, length, "the file is shorter than its reported length");
         _contentOf = segment;
     }
 

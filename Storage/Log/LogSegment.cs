@@ -18,7 +18,7 @@ internal sealed class LogSegment(ulong id, string path, IDiskFile file, long len
     /// <summary>How many live records are here. Invariant: a segment is released only at zero.</summary>
     public int Pins { get; set; }
 
-    /// <summary>Bytes of batches that still fit before the seal.</summary>
+    /// <summary>The space left for batches, excluding the space reserved for the segment's closing seal.</summary>
     public long RoomBytes => LengthBytes - EndBytes - LogFormat.SealBytes;
 
     public static string PathOf(ulong id) => $"{DataDirectory.LogDirectory}/{id:D8}.log";

@@ -3,8 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>Reads the records of one undamaged batch. Only a defect of the program can make malformed ones. They are
-/// refused as damage.</summary>
+/// <summary>
+/// Reads the records of a batch whose checksum is valid. A malformed record in such a batch can only come from a bug,
+/// and is reported as corruption.
+/// </summary>
 internal ref struct RecordReader(ReadOnlySpan<byte> body, string path, long offsetBytes)
 {
     private readonly ReadOnlySpan<byte> _body = body;
@@ -26,7 +28,7 @@ internal ref struct RecordReader(ReadOnlySpan<byte> body, string path, long offs
         ulong incarnation = ReadNumber();
         var replica = new ReplicaId(ReadUInt64());
         var removed = new ReplicaId(ReadUInt64());
-        if (!replica.IsNone && replica <= removed) throw Malformed($"{group} {replica} was removed, and is there");
+        if (!replica.IsNone && replica <= removed) throw Malformed($"{group} {replica} is both stored and removed");
         var hardState = new HardState(new Term(ReadNumber()), new ReplicaId(ReadUInt64()), new LogIndex(ReadNumber()));
         effect = (SnapshotEffect)Take(1)[0];
         ulong index = ReadNumber();
@@ -47,7 +49,7 @@ internal ref struct RecordReader(ReadOnlySpan<byte> body, string path, long offs
     public ulong ReadNumber()
     {
         ulong number = ReadUInt64();
-        return number <= LargestNumber ? number : throw Malformed($"a number is {number}");
+        return number <= LargestNumber ? number : throw Malformed($"the number {number} is too large");
     }
 
     public int ReadCount()

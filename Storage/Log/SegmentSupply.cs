@@ -4,21 +4,27 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Makes the next segment before it is needed, and removes released ones. The next one is a released segment, or a new
-/// file that is filled with zeros or only allocated. The journal's turn calls this; work on files goes on beside it.
+/// Prepares the next log segment before it is needed, and deletes released segments. The next segment is either a
+/// recycled file or a new file, which is zero-filled or just preallocated. The journal's turn calls this class, and the
+/// file operations run in the background.
 /// </summary>
 internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes, ActivityGate gate)
 {
     private const int FillBytes = 1 << 20;
 
-    /// <summary>A new store waits until its first segment is filled and read again, so that one is small.</summary>
+    /// <summary>
+    /// The maximum size of the first segment. It is small because a new store cannot start until that segment has been
+    /// zero-filled and read back.
+    /// </summary>
     private const int FirstMaxBytes = 1 << 20;
 
-    /// <summary>A flush into space that was never written also changes the file system's metadata. Zeros written ahead
-    /// avoid that, but double the bytes that the disk must take. From this size of batches on, that costs more.</summary>
+    /// <summary>
+    /// The batch size from which zero-filling a segment no longer pays off. Flushing to space that was never written
+    /// also updates file system metadata. Zero-filling avoids that update, but doubles the bytes written to the disk.
+    /// </summary>
     private const int LargeBatchBytes = 128 << 10;
 
-    // The batches since the last segment was prepared: how many bytes were in large ones, less those in small ones.
+    // Bytes written in large batches minus bytes written in small ones, since the last segment was prepared.
     private long _largeBatchSurplus;
 
     private Task<LogSegment>? _prepared;
@@ -26,10 +32,12 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     private Task _deleting = Task.CompletedTask;
     private long _deletingBytes;
 
-    /// <summary>Size of the files that are kept to be made into segments.</summary>
+    /// <summary>The total size of the spare files: released segments that are kept for reuse.</summary>
     public long SpareBytes => (long)_spare.Count * segmentBytes;
 
-    /// <summary>Size of the files that are not part of the log yet: kept, ready or being made.</summary>
+    /// <summary>
+    /// The total size of the spare files and of the next segment, whether it is ready or still being prepared.
+    /// </summary>
     public long AheadBytes => SpareBytes + _prepared switch
     {
         null => 0,
@@ -40,12 +48,14 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     /// <summary>Size of the files that are being deleted.</summary>
     public long DeletingBytes => Interlocked.Read(ref _deletingBytes);
 
-    /// <summary>Why work in the background failed for good; null if it did not.</summary>
+    /// <summary>The permanent failure of a background operation; null if there is none.</summary>
     public Exception? Failure =>
         (LacksRoom ? null : _prepared?.Exception?.InnerException) ?? _deleting.Exception?.InnerException;
 
-    /// <summary>Whether the disk had no room for the next segment. There may be room by the time the log needs it: a
-    /// snapshot that is given up, for example, takes room only for a while.</summary>
+    /// <summary>
+    /// Whether preparing the next segment failed because the disk was full. This is not a permanent failure, because
+    /// space may be freed before the log needs the segment, for example when an unfinished snapshot is abandoned.
+    /// </summary>
     private bool LacksRoom => _prepared?.Exception?.InnerException is DiskException { Failure: DiskFailure.Full };
 
     /// <summary>Makes the first segment of a new store, with a first batch.</summary>
@@ -74,7 +84,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         return content.Length > used && content.AsSpan(used).ContainsAnyExcept((byte)0);
     }
 
-    /// <summary>The id in a segment's file name; false if it is not one.</summary>
+    /// <summary>Parses the id from a segment's file name. Returns false for any other name.</summary>
     public static bool TryParseName(string name, out ulong id)
     {
         id = 0;
@@ -96,7 +106,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         _largeBatchSurplus = 0;
     }
 
-    /// <summary>Completes when that segment can be taken.</summary>
+    /// <summary>Completes when the segment with the given id is ready for use.</summary>
     public async ValueTask ReadyAsync(ulong id)
     {
         if (LacksRoom) _prepared = null;
@@ -113,16 +123,17 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         return segment;
     }
 
-    /// <summary>Disposes of a segment that nothing needs any more.</summary>
-    /// <param name="mayKeep">Whether there is room to keep it, so that the next segment need not be filled with
-    /// zeros.</param>
+    /// <summary>Deletes a segment that is no longer needed, or keeps it as a spare.</summary>
+    /// <param name="mayKeep">
+    /// Whether there is room to keep the file as a spare. Reusing a spare avoids zero-filling a new segment.
+    /// </param>
     public void Release(LogSegment segment, bool mayKeep)
     {
         if (mayKeep && segment.LengthBytes == segmentBytes) _spare.Push(segment);
         else Delete(segment);
     }
 
-    /// <summary>Gives up a segment that <see cref="Release"/> kept; false if there is none.</summary>
+    /// <summary>Deletes one spare kept by <see cref="Release"/>. Returns false if there is none.</summary>
     public bool DropSpare()
     {
         if (!_spare.TryPop(out LogSegment? spare)) return false;
@@ -140,11 +151,11 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         }
         catch (DiskException) when (LacksRoom)
         {
-            // The segment is made again when the log needs it; only then it matters.
+            // A full disk does not matter yet: preparation is retried when the log needs the segment.
         }
     }
 
-    /// <summary>Closes what is open here; nothing is under way any more.</summary>
+    /// <summary>Closes the prepared and spare files. Call it only after all background work has ended.</summary>
     public async ValueTask CloseFilesAsync()
     {
         if (_prepared is { IsCompletedSuccessfully: true }) await _prepared.Result.File.DisposeAsync();

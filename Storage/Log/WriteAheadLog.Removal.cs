@@ -3,16 +3,17 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Removes old segments. The live records of the oldest segment are "carried": they are written again at the head of
-/// the log, a piece in each batch. A batch records that the segment is no longer needed, and the file is removed only
-/// once that batch is durable. Carried entries truncate nothing, so each piece is valid by itself.
+/// Removes old segments. The live records of the oldest segment are "carried", which means copied to the head of the
+/// log, a few with each batch. A batch then records that the segment is no longer needed, and the file is removed only
+/// once that batch is durable. Replaying carried entries never truncates a group's log, so a partial copy is valid too.
 /// </summary>
 /// <remarks>
-/// Invariant: at rest, the log's files have fewer bytes than twice the live ones plus four segments, as long as a
-/// request is much smaller than a segment. Carrying starts at 1.5 times the live bytes plus 2.5 segments, and carries
-/// twice as much as the log accepts meanwhile. So even if all live bytes are in the oldest segments, new requests add
-/// less than half as many bytes before carrying ends. It starts only if enough bytes in the segments are no longer
-/// live, and not because large requests left room at the ends of segments. So it always ends.
+/// Invariant: when the log is idle, its files are smaller than twice the live bytes plus four segments, provided that
+/// requests are much smaller than a segment. Carrying starts when the files exceed 1.5 times the live bytes plus 2.5
+/// segments, and it copies two bytes for each byte of new requests. So even if all live bytes must be copied, new
+/// requests add less than half of that amount in the meantime. Carrying also requires that enough of the written bytes
+/// are obsolete. Unused space that large requests leave at the ends of segments does not count, which guarantees that
+/// carrying terminates.
 /// </remarks>
 internal sealed partial class WriteAheadLog
 {
@@ -72,12 +73,12 @@ internal sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Takes the oldest segments out of the log up to the first that has live records. The batch that is being composed
-    /// says that they are no longer needed.
+    /// Releases the oldest segments, stopping at the first one that has live records. The header of the current batch
+    /// will record that the released segments are no longer needed.
     /// </summary>
     private bool ReleaseUnpinned()
     {
-        // Without room for that batch nothing is released until the next segment.
+        // A release must be recorded in a batch. If this segment has no room for one, wait for the next segment.
         if (Head.RoomBytes < LogFormat.BatchHeaderBytes && _batch.IsEmpty) return false;
         int count = 0;
         bool dropsOldest = _options.Faults.Has(FaultPoint.IdleGroupDropped) && WantsCarrying;

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Writes a journal's batches to a log on a disk: one write and one flush per batch. The log is a row of segment files;
-/// see <see cref="LogFormat"/> for their bytes.
+/// Writes a journal's batches to a log on a disk, with one write and one flush per batch. The log is a sequence of
+/// segment files; see <see cref="LogFormat"/> for their format.
 /// </summary>
 internal sealed partial class WriteAheadLog : IBatchWriter
 {
@@ -78,7 +78,10 @@ internal sealed partial class WriteAheadLog : IBatchWriter
         _isFull = false;
     }
 
-    /// <summary>A batch ends where its segment does. A fresh segment takes any one request, however large.</summary>
+    /// <summary>
+    /// Checks whether a request fits in the batch. A batch never spans two segments. An empty segment accepts a single
+    /// request of any size.
+    /// </summary>
     public bool TryMakeRoom(in JournalRequest request)
     {
         long bytes = request.Kind switch
@@ -136,7 +139,7 @@ internal sealed partial class WriteAheadLog : IBatchWriter
 
     public void TidyUp()
     {
-        if (Head.EndBytes == LogFormat.SegmentHeaderBytes) return; // Just begun: its first batch tidies up.
+        if (Head.EndBytes == LogFormat.SegmentHeaderBytes) return; // New segment: tidy up after its first batch.
         foreach (LogSegment segment in _released)
         {
             _options.Logger.SegmentReleased(segment.Path);
@@ -178,7 +181,10 @@ internal sealed partial class WriteAheadLog : IBatchWriter
         Head.LengthBytes = Math.Max(Head.LengthBytes, Head.EndBytes);
     }
 
-    /// <summary>Goes on in the next segment. The seal is durable before anything is written there.</summary>
+    /// <summary>
+    /// Seals the current segment and switches to the next. The seal is durable before any batch is written to the next
+    /// segment.
+    /// </summary>
     private async ValueTask RollAsync()
     {
         await _supply.ReadyAsync(Head.Id + 1);

@@ -23,7 +23,7 @@ internal static partial class SnapshotFileFormat
     public static string NameOf(SnapshotFile file) =>
         $"{file.Group}-r{file.Replica.Value}-{file.Last.Index.Value}-{file.Last.Term.Value}-{file.Checksum:x8}.snap";
 
-    /// <param name="number">Differs for every writer.</param>
+    /// <param name="number">A number unique to the writer, so that two writers never share a file.</param>
     public static string TemporaryPathOf(GroupId group, ReplicaId replica, EntryId last, int number) =>
         $"{DataDirectory.SnapshotDirectory}/{group}-r{replica.Value}-{last.Index.Value}-{last.Term.Value}.{number}"
         + DataDirectory.TemporarySuffix;
@@ -44,13 +44,13 @@ internal static partial class SnapshotFileFormat
         return header;
     }
 
-    /// <summary>Throws unless this is the header of that file.</summary>
+    /// <summary>Throws unless the header is valid and matches the expected snapshot.</summary>
     public static void CheckHeader(string path, ReadOnlySpan<byte> header, SnapshotFile expected)
     {
         FileHeader.Check(path, header, Magic, Version, Version);
         if (!header[FileHeader.OwnOffset..].SequenceEqual(Header(expected).AsSpan(FileHeader.OwnOffset)))
             throw Corruption.Found(path, FileHeader.OwnOffset,
-                $"it is not snapshot {expected.Last} of {expected.Group} that the log names");
+                $"it is not snapshot {expected.Last} of {expected.Group}, which the log refers to");
     }
 
     [GeneratedRegex(@"^g\d+-r\d+-\d+-\d+(-[0-9a-f]{8}\.snap|\.\d+\.tmp)$")]

@@ -2,7 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
 
-/// <summary>Reads one snapshot's content. If it is read from start to end, it is checked.</summary>
+/// <summary>
+/// Reads the content of a snapshot file. The checksum is verified only when the caller reads the whole content
+/// sequentially.
+/// </summary>
 internal sealed class SnapshotReader(SnapshotFile snapshot, IDiskFile file, ActivityGate gate, Action released,
     FaultPoints faults) : ISnapshotReader
 {

@@ -85,15 +85,16 @@ internal sealed partial class SnapshotStore : SnapshotRegister
     }
 
     /// <summary>
-    /// Gives a finished snapshot its final name and registers it, unless a newer one is recorded by now. On failure the
-    /// file is removed, because no record can refer to it.
+    /// Renames a finished snapshot to its final name and registers it, unless a newer snapshot has been recorded
+    /// meanwhile. On failure the file is removed, which is safe because the log cannot refer to it yet.
     /// </summary>
     public async ValueTask FinishAsync(SnapshotFile file, string temporary)
     {
         bool isNeeded;
         lock (Sync)
         {
-            // Two writers may finish the same snapshot. Neither may mistake the other's completion for its own.
+            // Two writers may finish the same snapshot at once. Refuse the second, so that it does not report success
+            // while the first is still making the file durable.
             if (_finishing.Contains(file))
                 throw new DiskException(DiskFailure.InUse, temporary,
                     $"Another writer is just finishing snapshot {file.Last} of {file.Group}.");
@@ -172,6 +173,6 @@ internal sealed partial class SnapshotStore : SnapshotRegister
         }
     }
 
-    [LoggerMessage(7, LogLevel.Warning, "Could not remove {Path}, which nothing needs; the next start will")]
+    [LoggerMessage(7, LogLevel.Warning, "Could not remove the unused file {Path}; the next start will remove it")]
     private static partial void CouldNotRemove(ILogger logger, Exception exception, string path);
 }

@@ -39,7 +39,7 @@ internal sealed class SnapshotWriter(
             gate.ThrowIfClosed();
             _closed = true;
             await file.DisposeAsync();
-            replica.ThrowIfNotCurrent(); // Another incarnation may have opened while this one flushed.
+            replica.ThrowIfNotCurrent(); // The replica may have been reopened during the flush.
             gate.ThrowIfClosed();
             await store.FinishAsync(finished, file.Path);
             _ended = true;
