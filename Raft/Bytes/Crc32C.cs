@@ -5,11 +5,12 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Core;
 
-/// <summary>CRC-32C (Castagnoli, RFC 3720), by the processor's instruction where it has one.</summary>
+/// <summary>CRC-32C (Castagnoli, RFC 3720), using the processor's CRC instruction if available.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
-    // Three lanes hide the instruction's latency. Their results are combined by shifting over a lane's worth of zeros.
+    // Three blocks ("lanes") of this size are processed in an interleaved way, to hide the instruction's latency. To
+    // combine the results, each CRC is advanced over one lane of zero bytes and XORed with the next.
     private const int LaneBytes = 1_024;
     private const uint Polynomial = 0x82F63B78;
     private static readonly uint[] ShiftByLane = MakeShiftTable(LaneBytes);
@@ -55,7 +56,8 @@ public static class Crc32C
         return Shift(Shift(state) ^ middle) ^ last;
     }
 
-    // Advances the state over one lane of zeros. That is linear, so one table lookup per byte of the state is enough.
+    // Advances the CRC state over one lane of zero bytes. The operation is linear, so it needs only one table lookup
+    // per byte of the state.
     private static uint Shift(uint state) =>
         ShiftByLane[state & 0xFF] ^ ShiftByLane[256 + ((state >> 8) & 0xFF)]
         ^ ShiftByLane[512 + ((state >> 16) & 0xFF)] ^ ShiftByLane[768 + (state >> 24)];

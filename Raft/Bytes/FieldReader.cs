@@ -69,7 +69,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
         return new EntryId(term, ReadIndex());
     }
 
-    /// <summary>Length-prefixed bytes, as a view.</summary>
+    /// <summary>Reads length-prefixed bytes without copying them.</summary>
     public ReadOnlySpan<byte> ReadBytes()
     {
         ulong length = ReadVarint();

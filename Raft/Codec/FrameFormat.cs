@@ -17,7 +17,7 @@ public enum FrameStatus
     /// <summary>Written by a newer program.</summary>
     UnknownVersion,
 
-    /// <summary>The bytes changed on the way.</summary>
+    /// <summary>The bytes were corrupted in transit.</summary>
     BadChecksum,
 
     /// <summary>A message type this program does not know.</summary>
@@ -33,7 +33,7 @@ public enum FrameStatus
 /// frame   = magic u32, version u8, cluster 16, from store 16, to store 16, CRC-32C of these u32, message*
 /// message = length of body u32, low half of the CRC-32C of length u16, CRC-32C of body u32, body
 /// body    = type u8, version u8, group, from, to, term varint, then the type's fields
-/// entries = count varint, then per entry: rise of the term varint, kind u8, payload length varint, payload;
+/// entries = count varint, then per entry: term delta varint, kind u8, payload length varint, payload;
 ///           their indexes follow from the previous entry's
 /// </code>
 /// Version 2 of AppendEntries has a configuration among its entries. Version 2 of InstallSnapshot has one after the
@@ -49,7 +49,7 @@ internal static class FrameFormat
     public const int HeaderBytes = 4 + 1 + 16 + 16 + 16 + 4;
     public const int MessageHeaderBytes = 4 + 2 + 4;
 
-    // A term, a kind and a length take a byte each.
+    // An entry's term, kind and length each take at least one byte.
     public const int EntryBytesMin = 3;
 
     public static ushort LengthCheck(ReadOnlySpan<byte> length) => (ushort)Crc32C.Compute(length);

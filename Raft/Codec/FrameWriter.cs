@@ -106,7 +106,7 @@ public sealed class FrameWriter
         }
     }
 
-    // The messages that never carry a configuration, and so have only one version.
+    // Writes the message types that never carry a configuration and therefore have only one version.
     private void WriteFields(RaftMessage message)
     {
         switch (message)

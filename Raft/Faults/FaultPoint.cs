@@ -2,8 +2,8 @@ namespace Orleans.Raft.Core;
 
 /// <summary>
 /// Deliberate bugs that a test can switch on, each at one place in the code. They prove that the tests and the
-/// simulator notice a broken rule of <c>docs/safety.md</c>. <c>Tests/Simulation.Tests/Mutations/README.md</c> lists
-/// which test finds which bug.
+/// simulator notice a broken rule of <c>docs/safety.md</c>. Each member describes its bug and, after "Breaks:", the
+/// rule that the bug violates. <c>Tests/Simulation.Tests/Mutations/README.md</c> lists which test finds which bug.
 /// </summary>
 internal enum FaultPoint
 {
@@ -17,8 +17,10 @@ internal enum FaultPoint
     /// </summary>
     VoteBeforeDurable,
 
-    /// <summary>A candidate asks for votes while its term and own vote are still being written. Breaks: vote requests
-    /// leave once both are durable.</summary>
+    /// <summary>
+    /// A candidate asks for votes while its term and its own vote are still being written. Breaks: vote requests are
+    /// sent only once the term and vote are durable.
+    /// </summary>
     VoteRequestBeforeDurable,
 
     /// <summary>
@@ -27,8 +29,10 @@ internal enum FaultPoint
     /// </summary>
     UpToDateCheckDropped,
 
-    /// <summary>A replica votes although it has just heard from a leader. Breaks: votes are refused for a timeout after
-    /// hearing a leader, on which leases rest.</summary>
+    /// <summary>
+    /// A replica votes although it has just heard from a leader. Breaks: a replica refuses votes for one election
+    /// timeout after hearing from a leader. Leases depend on this rule.
+    /// </summary>
     VoteWhileLeaderLives,
 
     /// <summary>
@@ -37,8 +41,10 @@ internal enum FaultPoint
     /// </summary>
     PromiseForgottenByRestart,
 
-    /// <summary>A leader that fell silent goes on trusting the lease it had. Breaks: no lease outlives
-    /// silence.</summary>
+    /// <summary>
+    /// The leader of an idle group keeps using its lease after it has stopped sending heartbeats. Breaks: a lease ends
+    /// when the group falls silent.
+    /// </summary>
     LeaseOutlivesSilence,
 
     /// <summary>
@@ -48,14 +54,13 @@ internal enum FaultPoint
     SilentFollowerNeverWakes,
 
     /// <summary>
-    /// A follower acknowledges entries that are still being written. Breaks: acknowledgements leave once what they
-    /// promise is durable.
+    /// A follower acknowledges entries that are still being written. Breaks: only durable entries are acknowledged.
     /// </summary>
     AcknowledgementBeforeFlush,
 
     /// <summary>
-    /// A leader counts itself for entries that it is still writing to its own disk. Breaks: it counts itself only once
-    /// durable.
+    /// A leader counts itself towards the quorum for entries that it is still writing to its own disk. Breaks: a leader
+    /// counts its own copy only once that copy is durable.
     /// </summary>
     LeaderCountsUnflushed,
 
@@ -65,13 +70,15 @@ internal enum FaultPoint
     /// </summary>
     DurableMarkKeptByTruncation,
 
-    /// <summary>The completion of a write counts for entries that replaced the ones it wrote. Breaks: a completion
-    /// counts only for entries that no later write overwrote.</summary>
+    /// <summary>
+    /// A completed write marks its indexes as durable, although the entries at those indexes have since been replaced.
+    /// Breaks: a completion applies only to entries that no later write overwrote.
+    /// </summary>
     OverwrittenWriteCounts,
 
     /// <summary>
-    /// The completion of a write counts for the writes after it, too, as if the disk had done them all. Breaks: an
-    /// acknowledgement leaves after what it promises is durable.
+    /// When one write completes, all later writes are treated as complete too. Breaks: only durable entries are
+    /// acknowledged.
     /// </summary>
     LaterWriteCounts,
 
@@ -87,8 +94,10 @@ internal enum FaultPoint
     /// </summary>
     LogTruncatedOnMatch,
 
-    /// <summary>A leader commits an entry of an older term because a majority has it. Breaks: only entries of the own
-    /// term commit by counting (Raft §5.4.2).</summary>
+    /// <summary>
+    /// A leader commits an entry of an older term because a majority has it. Breaks: only entries of the leader's own
+    /// term are committed by counting replicas (Raft §5.4.2).
+    /// </summary>
     CommitByOlderTerm,
 
     /// <summary>A follower commits as far as the leader did, though the end of its log was never compared with the
@@ -96,17 +105,21 @@ internal enum FaultPoint
     CommitPastMatch,
 
     /// <summary>
-    /// A late acknowledgement lowers a follower's match index. Breaks: messages may be reordered; a match index never
-    /// falls.
+    /// A late acknowledgement lowers a follower's match index. Breaks: a match index never decreases, even if messages
+    /// are reordered.
     /// </summary>
     MatchIndexLowered,
 
-    /// <summary>A new leader answers reads before it knows how far the log was committed. Breaks: a read index only
-    /// after an entry of the own term is committed (Raft §8).</summary>
+    /// <summary>
+    /// A new leader answers reads before it knows the commit index. Breaks: a leader issues a read index only after
+    /// committing an entry of its own term (Raft §8).
+    /// </summary>
     ReadIndexBeforeNoOp,
 
-    /// <summary>A read waits for the round that is already under way. Breaks: only rounds started after the request
-    /// count.</summary>
+    /// <summary>
+    /// A read relies on a heartbeat round that started before the read arrived. Breaks: only a round started after the
+    /// request can confirm a read.
+    /// </summary>
     ReadUsesEarlierRound,
 
     /// <summary>
@@ -115,23 +128,30 @@ internal enum FaultPoint
     /// </summary>
     EarlierLifeAnswered,
 
-    /// <summary>A leader keeps its lease although it told another to campaign. Breaks: a transfer ends the
-    /// lease.</summary>
+    /// <summary>
+    /// A leader keeps its lease after telling another replica to campaign. Breaks: a leadership transfer ends the
+    /// lease.
+    /// </summary>
     LeaseKeptThroughTransfer,
 
-    /// <summary>A lease is checked against the time of the last input, which after a pause is long ago. Breaks: a lease
-    /// is checked when the answer is made.</summary>
+    /// <summary>
+    /// A lease is checked against the time of the last input, which is stale after a process pause. Breaks: a lease is
+    /// checked at the moment the read is answered.
+    /// </summary>
     LeaseKeptThroughPause,
 
-    /// <summary>A lease runs from the arrival of the answers instead of from the sending of the round. Breaks: a lease
-    /// runs from the sending of its round.</summary>
+    /// <summary>
+    /// A lease starts when the heartbeat replies arrive. Breaks: a lease starts when its heartbeats are sent.
+    /// </summary>
     LeaseFromAnswer,
 
     /// <summary>A late snapshot replaces a newer state. Breaks: a snapshot never replaces newer state.</summary>
     SnapshotOverNewerState,
 
-    /// <summary>While two configurations are joint, the incoming one decides alone. Breaks: a majority of each (Raft
-    /// §6).</summary>
+    /// <summary>
+    /// In a joint configuration, a majority of the new voters is enough. Breaks: decisions need majorities of both the
+    /// old and the new voters (Raft §6).
+    /// </summary>
     JointQuorumCountedAsSimple,
 
     /// <summary>A learner counts like a voter. Breaks: learners decide nothing (Thesis §4.2.1).</summary>
@@ -150,19 +170,25 @@ internal enum FaultPoint
     /// the log is in force (Raft §6).</summary>
     ConfigurationKeptAfterTruncation,
 
-    /// <summary>A snapshot leaves the configuration as it was. Breaks: a snapshot brings the configuration as of its
-    /// end.</summary>
+    /// <summary>
+    /// Installing a snapshot does not update the configuration. Breaks: a snapshot installs the configuration as of its
+    /// last entry.
+    /// </summary>
     SnapshotConfigurationIgnored,
 
-    /// <summary>A new leader changes members before it knows what its predecessors left. Breaks: no change before an
-    /// entry of the own term is committed.</summary>
+    /// <summary>
+    /// A new leader changes the membership while a change by an earlier leader may still be pending. Breaks: a leader
+    /// starts a change only after committing an entry of its own term.
+    /// </summary>
     ChangeBeforeOwnTermCommitted,
 
     /// <summary>A change begins while another is under way. Breaks: one change at a time.</summary>
     TwoChangesInFlight,
 
-    /// <summary>The last configuration of a change follows the joint one at once. Breaks: a joint configuration is left
-    /// only when it is committed (Raft §6).</summary>
+    /// <summary>
+    /// The final configuration is appended immediately after the joint one. Breaks: a group leaves a joint
+    /// configuration only after committing it (Raft §6).
+    /// </summary>
     JointLeftUncommitted,
 
     /// <summary>A learner becomes a voter with an empty log. Breaks: only a learner that has caught up becomes a voter
@@ -179,14 +205,19 @@ internal enum FaultPoint
     /// <summary>The log writes without flushing. Breaks: flush before acknowledgement.</summary>
     LogNotFlushed,
 
-    /// <summary>Recovery accepts a batch whose checksum is wrong. Breaks: damage is never taken for data.</summary>
+    /// <summary>
+    /// Recovery accepts a batch whose checksum is wrong. Breaks: corrupt data is never treated as valid.
+    /// </summary>
     LogChecksumIgnored,
 
-    /// <summary>A snapshot file is accepted although its checksum is wrong. Breaks: whole-file checksum.</summary>
+    /// <summary>
+    /// A snapshot file is accepted although its checksum is wrong. Breaks: the checksum of the whole file is verified.
+    /// </summary>
     SnapshotChecksumIgnored,
 
-    /// <summary>Recovery leaves a torn batch where it is and goes on writing behind it. Breaks: a torn tail is
-    /// cut.</summary>
+    /// <summary>
+    /// Recovery keeps a torn batch and appends new batches after it. Breaks: a torn tail is truncated.
+    /// </summary>
     TornTailKept,
 
     /// <summary>
@@ -208,17 +239,21 @@ internal enum FaultPoint
     FencedInstanceWrites,
 
     /// <summary>
-    /// A replica that was removed from its node can be opened again, and begins with nothing. Breaks: a removed
-    /// replica's id never comes back to the disk.
+    /// A replica that was removed from its node can be opened again, with empty state. Breaks: a node never stores a
+    /// removed replica's id again.
     /// </summary>
     RemovedReplicaOpened,
 
-    /// <summary>A snapshot file gets its name, and the log names it, before its content is flushed. Breaks: a snapshot
-    /// is written beside, flushed, renamed, recorded.</summary>
+    /// <summary>
+    /// A snapshot file is renamed and recorded in the log before its content is flushed. Breaks: a snapshot is written
+    /// to a temporary file, flushed, renamed and recorded, in that order.
+    /// </summary>
     SnapshotNotFlushed,
 
-    /// <summary>A received snapshot is installed without comparing its checksum with the sender's. Breaks: whole-file
-    /// checksum.</summary>
+    /// <summary>
+    /// A received snapshot is installed without comparing its checksum with the sender's. Breaks: the checksum of the
+    /// whole file is verified.
+    /// </summary>
     ReceivedSnapshotUnchecked,
 
     /// <summary>Snapshots leave out the sessions. Breaks: sessions are in snapshots.</summary>
@@ -227,13 +262,15 @@ internal enum FaultPoint
     /// <summary>A split-off group has none of the sessions. Breaks: sessions travel with a split.</summary>
     SessionsLostInSplit,
 
-    /// <summary>A group that split is compacted past the split although the new group's replica beside it has nothing
-    /// durable yet. Breaks: a parent's log is kept until the child has its own durable base.</summary>
+    /// <summary>
+    /// A parent group compacts its log past a split before the child's replica on the same node has any durable state.
+    /// Breaks: the parent's log is kept until the child has its own durable snapshot.
+    /// </summary>
     ParentCompactedBeforeChildDurable,
 
     /// <summary>
-    /// When a split is replayed, the new group begins again. Breaks: replaying a split never resets a child that has
-    /// moved on.
+    /// Replaying a split resets the child group to its initial state. Breaks: replaying a split never resets a child
+    /// that has made progress.
     /// </summary>
     SplitReplayResetsChild,
 
@@ -241,8 +278,8 @@ internal enum FaultPoint
     MergeDropsTail,
 
     /// <summary>
-    /// A merge is abandoned although the target took over before. Breaks: of taking over and abandoning, the first in
-    /// the target's log rules out the other.
+    /// A merge is abandoned although the target has already taken over the source. Breaks: whichever comes first in the
+    /// target's log, the takeover or the abandonment, rules out the other.
     /// </summary>
     AbandonAfterTakeOver,
 
@@ -258,13 +295,15 @@ internal enum FaultPoint
     RetryAppliedTwice,
 
     /// <summary>
-    /// A write is checked against the range that the group had when it was proposed, so it is applied although an
-    /// earlier entry split its key off. Breaks: whether a key belongs to a group is decided when applied.
+    /// A write is checked against the group's range at proposal time, so it is applied even if an earlier entry has
+    /// split its key off. Breaks: key ownership is checked when the write is applied.
     /// </summary>
     RangeCheckedWhenProposed,
 
-    /// <summary>A leader sets the group's time to its own clock instead of adding what it measured. Breaks: group time
-    /// moves only by the leader's own elapsed time.</summary>
+    /// <summary>
+    /// A leader sets the group's time to its own clock reading instead of adding the elapsed time. Breaks: group time
+    /// advances only by the elapsed time that the leader has measured.
+    /// </summary>
     GroupTimeFromLocalClock,
 
     /// <summary>A read whose leadership could not be confirmed is served all the same. Breaks: reads are
@@ -282,8 +321,8 @@ internal enum FaultPoint
     ReadServedBeforeApplied,
 
     /// <summary>
-    /// A write keeps waiting after the leader steps down, and gets the answer of any entry that is applied at its
-    /// index. Breaks: stepping down answers unknown.
+    /// A write keeps waiting after the leader steps down, and gets the result of whichever entry is applied at its
+    /// index. Breaks: a leader that steps down reports the outcome of pending writes as unknown.
     /// </summary>
     WriteAnsweredByIndex,
 
@@ -293,8 +332,8 @@ internal enum FaultPoint
     StaleDescriptorAccepted,
 
     /// <summary>
-    /// A controller answers administrators without checking that it is still the controller. Breaks: only the leader of
-    /// the meta group knows what its rows say.
+    /// A controller answers administrators without checking that it is still the controller. Breaks: only the meta
+    /// group's current leader may answer from that group's data.
     /// </summary>
     ReplacedControllerAnswers,
 
@@ -311,7 +350,8 @@ internal enum FaultPoint
     ThawWithoutAbandon,
 
     /// <summary>
-    /// A node takes part with an older copy of its folder. Breaks: a replica never forgets a promise.
+    /// A node rejoins with an outdated copy of its data directory. Breaks: a replica never forgets a vote or an
+    /// acknowledgement.
     /// </summary>
     OldCopyAccepted,
 
@@ -336,7 +376,8 @@ internal enum FaultPoint
     LevelRisesTooEarly,
 
     /// <summary>
-    /// A row's deadline counts from the last time in the log, however old that is. Breaks: no row disappears early.
+    /// A row's expiry is computed from the last timestamp in the log, however old that timestamp is. Breaks: no row
+    /// expires early.
     /// </summary>
     DeadlineFromOldTime,
 
@@ -351,11 +392,14 @@ internal enum FaultPoint
     SilentGroupMissesDeadline,
 
     /// <summary>
-    /// A split-off group pretends to know all earlier changes of its keys. Breaks: a watcher is told every change once.
+    /// A split-off group loses the change history of its keys, but treats that history as complete. Breaks: a watcher
+    /// receives every change exactly once.
     /// </summary>
     ChangesLostInSplit,
 
-    /// <summary>A watcher is told the last change again. Breaks: a watcher is told every change once.</summary>
+    /// <summary>
+    /// A watcher receives the last change twice. Breaks: a watcher receives every change exactly once.
+    /// </summary>
     WatchRepeatsLast,
 
     /// <summary>A split drops the locks of the new group.
@@ -374,35 +418,51 @@ internal enum FaultPoint
     /// Breaks: a transaction over several groups is applied in all of them or in none.</summary>
     CommitAfterAbort,
 
-    /// <summary>A decision counts before it is committed.
-    /// Breaks: a transaction over several groups is applied in all of them or in none.</summary>
+    /// <summary>
+    /// An undecided transaction is treated as committed. Breaks: a transaction over several groups is applied in all of
+    /// them or in none.
+    /// </summary>
     UndecidedCountsAsCommitted,
 
-    /// <summary>A finish succeeds although some of its keys were split off.
-    /// Breaks: a transaction over several groups is applied in all of them or in none.</summary>
+    /// <summary>
+    /// A transaction's Finish step succeeds although some of its keys were split off. Breaks: a transaction over
+    /// several groups is applied in all of them or in none.
+    /// </summary>
     FinishMissesSplitOff,
 
-    /// <summary>A finished part stays, so the next finish applies it again.
-    /// Breaks: a transaction over several groups is applied in all of them or in none.</summary>
+    /// <summary>
+    /// Prepared writes are kept after the Finish step, so a repeated Finish applies them again. Breaks: a transaction
+    /// over several groups is applied in all of them or in none.
+    /// </summary>
     FinishAppliedTwice,
 
-    /// <summary>A read ignores a prepared write.
-    /// Breaks: a key of a prepared part does not change, and a prepared write is not passed by a read.</summary>
+    /// <summary>
+    /// A read ignores a prepared write. Breaks: keys locked by a prepared transaction do not change, and reads do not
+    /// bypass its writes.
+    /// </summary>
     ReadPassesLock,
 
-    /// <summary>A write ignores a lock.
-    /// Breaks: a key of a prepared part does not change, and a prepared write is not passed by a read.</summary>
+    /// <summary>
+    /// A write ignores a lock. Breaks: keys locked by a prepared transaction do not change, and reads do not bypass its
+    /// writes.
+    /// </summary>
     WritePassesLock,
 
-    /// <summary>A row expires while it is locked.
-    /// Breaks: a key of a prepared part does not change, and a prepared write is not passed by a read.</summary>
+    /// <summary>
+    /// A row expires while it is locked. Breaks: keys locked by a prepared transaction do not change, and reads do not
+    /// bypass its writes.
+    /// </summary>
     LockedRowExpires,
 
-    /// <summary>A leader pins its image for a backup although it has accepted writes since the hold began.
-    /// Breaks: a backup holds the writes that all leaders had accepted at one moment, and every transaction whole.</summary>
+    /// <summary>
+    /// A leader captures its state for a backup although it has accepted writes since the backup asked it to pause
+    /// them. Breaks: a backup holds the writes that all leaders had accepted at one moment, and no partial transaction.
+    /// </summary>
     ImagePinnedAfterWrites,
 
-    /// <summary>A backup leaves out the prepared writes of a committed transaction.
-    /// Breaks: a backup holds the writes that all leaders had accepted at one moment, and every transaction whole.</summary>
+    /// <summary>
+    /// A backup leaves out the prepared writes of a committed transaction. Breaks: a backup holds the writes that all
+    /// leaders had accepted at one moment, and no partial transaction.
+    /// </summary>
     BackupDropsPreparedWrites,
 }

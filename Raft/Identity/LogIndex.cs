@@ -1,7 +1,8 @@
 namespace Orleans.Raft.Core;
 
-/// <summary>The position of an entry in a group's log. The first entry is 1; 0 stands before the log. Raft
-/// §5.3.</summary>
+/// <summary>
+/// The position of an entry in a group's log. The first entry has index 1; 0 means before the first entry. Raft §5.3.
+/// </summary>
 public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 {
     public static readonly LogIndex Zero;

@@ -18,8 +18,8 @@ public enum EntryKind : byte
     Configuration = 3,
 
     /// <summary>
-    /// The feature level that the state machine must support from here on; opaque to the core. It has its own kind so
-    /// that older programs, which know no levels, stop at it.
+    /// The feature level that the state machine must support from this entry on; opaque to the core. It is a separate
+    /// entry kind so that older programs, which predate feature levels, stop when they reach it.
     /// </summary>
     Level = 4,
 }

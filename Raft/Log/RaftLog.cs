@@ -19,7 +19,7 @@ internal sealed class RaftLog
     private readonly List<LogEntry[]> _chunks = [];
     private ulong _firstChunk;
 
-    // Payload bytes of forgotten entries that the oldest chunk still refers to.
+    // Payload bytes of compacted entries that the oldest chunk still references.
     private long _deadBytes;
 
     public RaftLog(EntryId compacted)
@@ -136,8 +136,9 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// A view of entries from <paramref name="first"/> on, not beyond <paramref name="last"/>: at least one, then as
-    /// many as fit into <paramref name="maxBytes"/> of payload and lie in one chunk.
+    /// Returns entries from <paramref name="first"/> up to at most <paramref name="last"/>, without copying. The slice
+    /// always holds at least one entry. It stops at the end of a chunk, or before its payload would exceed
+    /// <paramref name="maxBytes"/>.
     /// </summary>
     public ReadOnlyMemory<LogEntry> Slice(LogIndex first, LogIndex last, long maxBytes)
     {

@@ -37,8 +37,8 @@ public sealed class Configuration : IEquatable<Configuration>
     public IReadOnlyList<Member> Voters => _voters;
 
     /// <summary>
-    /// The highest id that any replica of the group has or had: a new replica needs a higher one. Invariant: never
-    /// falls from one configuration to the next.
+    /// The highest replica id ever used in the group. A new replica needs a higher id. Invariant: never decreases from
+    /// one configuration to the next.
     /// </summary>
     public ReplicaId HighestReplica { get; }
 
@@ -74,7 +74,8 @@ public sealed class Configuration : IEquatable<Configuration>
     public bool IsLearner(ReplicaId replica) => Contains(_learners, replica);
 
     /// <summary>
-    /// Whether the replica is a former member, which can never return. Final once this configuration is committed.
+    /// Whether the replica is a former member; former members can never return. The answer is final once this
+    /// configuration is committed.
     /// </summary>
     public bool HasLeft(ReplicaId replica) => replica <= HighestReplica && !TryFind(replica, out _);
 
@@ -133,7 +134,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     public byte[] Encode() => ConfigurationCodec.Encode(this);
 
-    /// <summary>False if these are not the bytes of a configuration.</summary>
+    /// <summary>Decodes a configuration. Returns false if the bytes are invalid.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out Configuration configuration)
     {
         bool read = ConfigurationCodec.TryRead(bytes, out ulong version, out Member[][] lists,

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// The configuration at the end of the compacted log, followed by those in the rest of the log. The latest is in force,
-/// committed or not. Raft §6; Thesis §4.1.
+/// The configuration as of the last compacted entry, followed by all later configurations in the log. The latest is in
+/// force, whether or not it is committed. Raft §6; Thesis §4.1.
 /// </summary>
 internal sealed class ConfigurationHistory
 {
@@ -19,14 +19,15 @@ internal sealed class ConfigurationHistory
 
     public Configuration InForce => _stack[^1].Configuration;
 
-    /// <summary>Invariant: counts the quorums of <see cref="InForce"/>.</summary>
+    /// <summary>Computes quorums. Invariant: always reflects <see cref="InForce"/>.</summary>
     public VoterSet Voters { get; private set; }
 
-    /// <summary>The index of the entry or snapshot that brought the configuration in force.</summary>
+    /// <summary>The index of the entry or snapshot that contains the current configuration.</summary>
     public LogIndex InForceIndex => _stack[^1].Index;
 
     /// <summary>
-    /// The configuration that applies again if the latest is undone, or the latest if it cannot be undone.
+    /// The previous configuration, which takes effect again if the latest is truncated from the log. If the history
+    /// holds only one configuration, returns that configuration.
     /// </summary>
     public Configuration Before => _stack[Math.Max(0, _stack.Count - 2)].Configuration;
 
@@ -39,7 +40,7 @@ internal sealed class ConfigurationHistory
         {
             if (entry.Kind != EntryKind.Configuration) continue;
             bool decoded = Configuration.TryDecode(entry.Payload.Span, out Configuration configuration);
-            Invariant.Require(decoded, $"{entry} is no configuration");
+            Invariant.Require(decoded, $"{entry} is not a valid configuration");
             _stack.Add((entry.Index, configuration));
             found = true;
         }

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// Counts all quorums of one configuration. A quorum is a majority of the voters and, while the configuration is joint,
-/// also a majority of the outgoing voters. Learners and non-members do not count. Raft §6; Thesis §4.3.
+/// Makes all quorum decisions for one configuration. A quorum is a majority of the voters and, while the configuration
+/// is joint, also a majority of the outgoing voters. Learners and non-members do not count. Raft §6; Thesis §4.3.
 /// </summary>
 internal sealed class VoterSet
 {

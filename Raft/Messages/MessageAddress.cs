@@ -6,7 +6,9 @@ namespace Orleans.Raft.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MessageAddress(GroupId Group, ReplicaId From, ReplicaId To);
 
-/// <summary>Names the cluster and the two disks a frame travels between; a receiver refuses any other. One per
-/// frame.</summary>
+/// <summary>
+/// The header of a frame. It identifies the cluster and the sending and receiving stores. A receiver refuses a frame if
+/// these are not the ids that it expects.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct FrameHeader(ClusterId Cluster, StoreId From, StoreId To);

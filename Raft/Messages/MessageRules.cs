@@ -9,8 +9,8 @@ internal static class MessageRules
     private const ulong LargestNumber = long.MaxValue;
 
     /// <summary>
-    /// Whether the core accepts this message. Snapshot chunks and removal notices are for the driver, so it refuses
-    /// them.
+    /// Whether the core accepts this message. The core refuses snapshot chunks and removal notices, because the driver
+    /// handles them.
     /// </summary>
     public static bool IsWellFormed(RaftMessage message) => IsTerm(message.Term) && message switch
     {

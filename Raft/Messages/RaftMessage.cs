@@ -51,8 +51,10 @@ public sealed record AppendEntriesReply(Term Term, LogIndex MatchIndex) : RaftMe
 /// back-off.</summary>
 /// <param name="Rejected">The previous index that was refused. The leader uses it to recognise a late answer.</param>
 /// <param name="ConflictTerm">The follower's term at <paramref name="Rejected"/>; 0 if its log is shorter.</param>
-/// <param name="ConflictFirst">The follower's first index of that term, or one past its last index if its log is
-/// shorter; 0 if it is new and begins with a snapshot.</param>
+/// <param name="ConflictFirst">
+/// The follower's first index in the conflicting term, or one past its last index if its log is too short. 0 means that
+/// the follower is new and needs a snapshot first.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AppendEntriesRejection(
     Term Term, LogIndex Rejected, Term ConflictTerm, LogIndex ConflictFirst) : RaftMessage(Term);
@@ -73,11 +75,13 @@ public sealed record Heartbeat(Term Term, LogIndex Commit, ulong Round) : RaftMe
 public sealed record HeartbeatReply(Term Term, ulong Round, LogIndex LastIndex) : RaftMessage(Term);
 
 /// <summary>
-/// Offers silence: the group is idle and the leader's whole log is committed. A follower with the same log stops its
-/// election timer.
+/// Proposes that an idle group go silent, which means that it stops sending heartbeats. The leader's whole log must be
+/// committed. A follower with an identical log accepts and stops its election timer.
 /// </summary>
 /// <param name="Last">The last entry of the leader's log, which is committed.</param>
-/// <param name="Round">The leader's latest round. The follower uses it to recognise a late copy.</param>
+/// <param name="Round">
+/// The leader's latest heartbeat round. The follower uses it to recognise delayed duplicates.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FallSilent(Term Term, EntryId Last, ulong Round) : RaftMessage(Term);
 
@@ -97,8 +101,10 @@ public sealed record TimeoutNow(Term Term) : RaftMessage(Term);
 public sealed record ReadIndexRequest(Term Term, ulong BootNonce, ulong Number) : RaftMessage(Term);
 
 /// <summary>Answers a <see cref="ReadIndexRequest"/>.</summary>
-/// <param name="Index">The index that must be applied before reading; 0 if refused (the receiver does not
-/// lead).</param>
+/// <param name="Index">
+/// The index that must be applied before reading; 0 if the request was refused, for example because the replica that
+/// was asked is not the leader.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadIndexReply(Term Term, ulong BootNonce, ulong Number, LogIndex Index) : RaftMessage(Term);
 
@@ -122,8 +128,8 @@ public sealed record SnapshotChunk(
     : RaftMessage(Term);
 
 /// <summary>
-/// Tells a replica that its group has removed it for good, so that it removes itself; handled by the driver. It is sent
-/// in answer to anything from a replica that a committed configuration has left out. Thesis §4.2.3.
+/// Tells a replica that it has been permanently removed from its group and should delete itself; handled by the driver.
+/// It is the reply to any message from a replica that a committed configuration no longer includes. Thesis §4.2.3.
 /// </summary>
 /// <param name="ConfigurationVersion">The version of the configuration that leaves the replica out.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -136,9 +142,14 @@ public sealed record ReplicaRemoved(Term Term, ulong ConfigurationVersion) : Raf
 public sealed record SnapshotChunkReply(Term Term, EntryId Snapshot, long NextOffsetBytes) : RaftMessage(Term);
 
 /// <summary>The digest of the sender's state after the entry with this term and index; handled by the driver.</summary>
-/// <param name="IsReply">False asks the receiver for its own digest.</param>
-/// <param name="Source">The replica whose snapshot the sender has installed since all digests were last equal.</param>
-/// <param name="IsOutvoted">The sender differs from a majority, has stopped, and asks to be replaced.</param>
+/// <param name="IsReply">True for a reply. If false, the receiver should reply with its own digest.</param>
+/// <param name="Source">
+/// If the sender has installed a snapshot since all digests last matched, the replica that sent that snapshot;
+/// otherwise none.
+/// </param>
+/// <param name="IsOutvoted">
+/// Whether the sender's digest differs from the majority's. If so, the sender has stopped and asks to be replaced.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaDigest(
     Term Term, LogIndex Index, ulong Digest, bool IsReply, ReplicaId Source, bool IsOutvoted) : RaftMessage(Term);

@@ -9,17 +9,20 @@ internal sealed class Agreement
     private LogIndex _owed;
     private LogIndex _sent;
 
-    /// <summary>The log agrees up to here, in memory.</summary>
+    /// <summary>The in-memory log matches the leader's up to this index; it may not be durable yet.</summary>
     public LogIndex Index { get; private set; }
 
     public bool OwesAcknowledgement { get; private set; }
 
     /// <summary>
-    /// The lowest index worth acknowledging: the next one after the last acknowledgement, but no more than is owed.
+    /// The index that must be durable before another acknowledgement is worth sending: one past the last acknowledged
+    /// index, capped at the highest index that awaits acknowledgement.
     /// </summary>
     public LogIndex NextToAcknowledge => LogIndex.Min(_owed, _sent.Next());
 
-    /// <summary>Starts over for a new term. The committed part agrees with every leader. Raft §5.4.3.</summary>
+    /// <summary>
+    /// Resets the state for a new term. Committed entries match the log of any new leader. Raft §5.4.3.
+    /// </summary>
     public void Reset(LogIndex commitIndex)
     {
         Index = commitIndex;

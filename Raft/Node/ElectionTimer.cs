@@ -6,14 +6,16 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     private SplitMix64 _random = new(options.Seed ^ (options.Id.Value * 0xD6E8FEB86659FD93));
     private TimeSpan _deadline;
 
-    // Invariant: never earlier than an election timeout after the leader was last heard; leases rest on it.
+    // Invariant: at least one election timeout after the last message from the leader. Leases depend on this.
     private TimeSpan _refuseVotesUntil = start;
 
     public bool IsDue(TimeSpan now) => now >= _deadline;
 
     public bool RefusesVotes(TimeSpan now) => now < _refuseVotesUntil;
 
-    /// <summary>Sets the deadline at random between one and two election timeouts from a time.</summary>
+    /// <summary>
+    /// Sets the deadline to a random time between one and two election timeouts after <paramref name="from"/>.
+    /// </summary>
     public void Restart(TimeSpan from)
     {
         ulong spread = _random.NextBelow((ulong)options.ElectionTimeout.Ticks);

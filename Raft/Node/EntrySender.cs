@@ -11,7 +11,7 @@ internal sealed class EntrySender(RaftNode node, RaftOptions options, HeartbeatR
     /// <summary>Whether some follower may need entries.</summary>
     public bool IsDue { get; set; }
 
-    // Once per turn, so that all proposals of a turn travel together.
+    // Called once per Ready, so that all proposals since the previous Ready are sent together.
     public void Replicate(Followers followers)
     {
         IsDue = false;

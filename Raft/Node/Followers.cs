@@ -1,18 +1,18 @@
 namespace Orleans.Raft.Core;
 
-/// <summary>A leader's view of its followers: how far each is, and what a quorum has reached.</summary>
+/// <summary>Tracks, on a leader, the progress of each follower and of the quorum as a whole.</summary>
 internal sealed class Followers(RaftOptions options)
 {
     private const int StackVoters = 32;
 
     private readonly RecentCommit _recentCommit = new(options.ElectionTimeout);
 
-    // Where the leader counts itself among the voters; -1 if it is not one of them.
+    // The leader's own position in the voter set; -1 if it is not a voter.
     private int _ownPosition = -1;
     private TimeSpan _configurationCommittedAt;
 
-    // When the leader last woke. It skips the quorum check for an election timeout, since its followers had nothing to
-    // answer during the silence.
+    // When the leader last woke from silence. It skips the quorum check for one election timeout after that, because
+    // its followers had no heartbeats to answer while the group was silent.
     private TimeSpan? _wokeAt;
 
     public List<Progress> All { get; } = [];
@@ -42,7 +42,8 @@ internal sealed class Followers(RaftOptions options)
         return null;
     }
 
-    // A leader replicates to all members. A removed one stays in the list, uncounted, until DropRemoved.
+    // A leader replicates to all members. A removed member stays in the list until DropRemoved, but no longer counts
+    // towards a quorum.
     public void Use(Configuration configuration, VoterSet voters, LogIndex next, TimeSpan now)
     {
         foreach (Member member in configuration.Members)
@@ -80,7 +81,8 @@ internal sealed class Followers(RaftOptions options)
         return progress.Match >= _recentCommit.Index && HasAnsweredLately(progress, now);
     }
 
-    // A new leader starts LastHeard at the time of its election, so also require a real answer.
+    // A new leader initialises LastHeard to the time of its election, so a recent value alone does not prove that the
+    // follower has answered.
     public bool IsAnswering(ReplicaId replica, TimeSpan now) =>
         Find(replica) is { } progress && HasAnsweredLately(progress, now)
         && (progress.AckedRound > 0 || progress.Match > LogIndex.Zero);
@@ -96,7 +98,7 @@ internal sealed class Followers(RaftOptions options)
     public bool QuorumAnsweredLately(VoterSet voters, TimeSpan now) => ReachedByQuorum(voters, own: 1,
         static (progress, since) => progress.LastHeard > since ? 1UL : 0, now - options.ElectionTimeout) == 1;
 
-    /// <summary>Whether no follower is leaving, and all that are present have the whole log.</summary>
+    /// <summary>Whether no follower is being removed, and all reachable followers have the whole log.</summary>
     public bool AreUpToDate(LogIndex lastIndex)
     {
         foreach (Progress progress in All)
@@ -109,7 +111,9 @@ internal sealed class Followers(RaftOptions options)
         return true;
     }
 
-    /// <summary>Whether all present followers fell silent in a round, and are a quorum with the leader.</summary>
+    /// <summary>
+    /// Whether all reachable followers agreed to go silent in the given round, and form a quorum with the leader.
+    /// </summary>
     public bool AreSilent(VoterSet voters, ulong round)
     {
         foreach (Progress progress in All)

@@ -14,7 +14,7 @@ internal sealed class ForwardedReads(RaftOptions options)
 
     public void Add(ulong requestId) => _unsent.Add(requestId);
 
-    /// <summary>Makes one request for all reads that were added since the last.</summary>
+    /// <summary>Creates a single request for all reads added since the previous request.</summary>
     public ReadIndexRequest TakeRequest(Term term, TimeSpan now)
     {
         _sent.Add(new SentRequest(++_lastNumber, now, _unsent));

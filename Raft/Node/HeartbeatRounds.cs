@@ -1,7 +1,8 @@
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// Numbers a leader's rounds of heartbeats, and tracks which are confirmed and the lease that they give. Thesis §6.4.
+/// Numbers a leader's heartbeat rounds and tracks which of them are confirmed. Confirmed rounds renew the leader's
+/// lease. Thesis §6.4.
 /// </summary>
 internal sealed class HeartbeatRounds(FaultPoints faults)
 {
@@ -17,7 +18,7 @@ internal sealed class HeartbeatRounds(FaultPoints faults)
     /// <summary>The latest round. It keeps growing across terms, so that no number is used twice.</summary>
     public ulong Latest { get; private set; }
 
-    /// <summary>The latest round that the leader itself has confirmed.</summary>
+    /// <summary>The latest round for which the leader has confirmed that it still owns its storage.</summary>
     public ulong OwnConfirmed { get; private set; }
 
     /// <summary>When the round that gives the lease was started; null if there is no lease.</summary>
@@ -49,7 +50,10 @@ internal sealed class HeartbeatRounds(FaultPoints faults)
         return true;
     }
 
-    /// <summary>Records that a quorum has confirmed a round, and renews the lease; false if that was known.</summary>
+    /// <summary>
+    /// Records that a quorum has confirmed a round, and renews the lease. Returns false if the round was already
+    /// confirmed.
+    /// </summary>
     public bool ConfirmByQuorum(ulong round, TimeSpan now)
     {
         if (round <= _confirmedByQuorum) return false;

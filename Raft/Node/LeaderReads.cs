@@ -3,18 +3,18 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// The reads for which a leader must confirm its leadership: its own and those of its followers. One round serves
-/// reads at a time, and reads that arrive meanwhile share the next. Thesis §6.4.
+/// The reads for which a leader must confirm its leadership: its own and those forwarded by followers. Only one
+/// heartbeat round for reads is in flight at a time. Reads that arrive meanwhile share the next round. Thesis §6.4.
 /// </summary>
 internal sealed class LeaderReads
 {
-    // Followers' requests are refused while this many reads wait. The driver bounds the leader's own.
+    // Forwarded reads are refused while this many reads are waiting. The driver limits the leader's own reads.
     private const int MaxWaiting = 4_096;
 
     private List<PendingRead> _waiting = [];
     private List<PendingRead> _inRound = [];
 
-    // The round that the reads in _inRound wait for, 0 if there is none, and the commit index at its start.
+    // The round that the reads in _inRound wait for (0 if none), and the commit index when that round started.
     private ulong _round;
     private LogIndex _readIndex;
 
@@ -40,7 +40,9 @@ internal sealed class LeaderReads
         _readIndex = commitIndex;
     }
 
-    /// <summary>Answers the reads whose round is at most the one that a quorum has confirmed.</summary>
+    /// <summary>
+    /// Called when a quorum has confirmed a round. Answers the reads that wait for that round or an earlier one.
+    /// </summary>
     public void Confirm(ulong round, Term term, Ready outbox)
     {
         if (_round != 0 && _round <= round) EndRound(_readIndex, term, outbox);

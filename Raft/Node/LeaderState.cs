@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// The state that only a leader uses. It starts and ends each leadership, and runs the rounds of heartbeats that
-/// confirm reads and give the lease. One instance serves all terms, because the numbers of rounds must keep growing.
+/// The state that only a leader uses. This class handles gaining and losing leadership, and runs the heartbeat rounds
+/// that confirm reads and renew the lease. One instance serves all terms, because round numbers must keep increasing.
 /// </summary>
 internal sealed class LeaderState
 {
@@ -80,7 +80,9 @@ internal sealed class LeaderState
         return true;
     }
 
-    /// <summary>Starts a round after a silence. There is no lease until a quorum has answered.</summary>
+    /// <summary>
+    /// Starts a heartbeat round when a silent leader wakes. There is no lease until a quorum has answered.
+    /// </summary>
     public void Wake(TimeSpan now)
     {
         Followers.NoteWoken(now);

@@ -62,8 +62,8 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
         _snapshotToPersist = snapshot;
     }
 
-    // A new commit index alone causes no write. It goes with the next write, and never exceeds the log on disk. A
-    // snapshot is written alone; later entries follow in the next write.
+    // A new commit index alone causes no write. It is stored with the next write, capped at the last index that will
+    // then be on disk. A snapshot gets a write of its own; later entries follow in the next write.
     public PersistRequest? Take(Term term, ReplicaId votedFor, LogIndex commitIndex)
     {
         if (!IsDue(term, votedFor)) return null;
@@ -108,7 +108,8 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
         }
     }
 
-    // Writes in flight no longer prove anything about entries after the last one kept.
+    // The entries after lastKept were discarded. When a write that is still in flight completes, it must not mark their
+    // replacements as durable.
     private void LowerMarks(LogIndex lastKept)
     {
         _handedIndex = LogIndex.Min(_handedIndex, lastKept);

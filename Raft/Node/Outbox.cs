@@ -1,11 +1,11 @@
 namespace Orleans.Raft.Core;
 
-/// <summary>Collects the driver's work, and holds back messages until term and vote are durable.</summary>
+/// <summary>Collects work for the driver, and holds back messages until the term and vote are durable.</summary>
 internal sealed class Outbox
 {
     private readonly List<OutboundMessage> _held = [];
 
-    // The driver reads this one while the next is filled.
+    // Double buffering: the driver reads this Ready while Next is being filled.
     private Ready _taken = new();
 
     public Ready Next { get; private set; } = new();
@@ -17,7 +17,10 @@ internal sealed class Outbox
 
     public void Send(ReplicaId to, RaftMessage message) => Next.Messages.Add(new OutboundMessage(to, message));
 
-    /// <summary>At most one message of a kind waits for each replica, however long the disk takes.</summary>
+    /// <summary>
+    /// Holds a message until the term and vote are durable. It replaces any held message of the same type to the same
+    /// replica, so that messages do not pile up while the disk is slow.
+    /// </summary>
     public void Hold(ReplicaId to, RaftMessage message)
     {
         Type kind = message.GetType();

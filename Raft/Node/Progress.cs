@@ -17,7 +17,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
     /// </summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>Invariant: never falls; below <see cref="Next"/>.</summary>
+    /// <summary>The follower's match index. Invariant: never decreases, and is less than <see cref="Next"/>.</summary>
     public LogIndex Match { get; private set; }
 
     public LogIndex Next { get; private set; } = next;
@@ -34,7 +34,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
     /// </summary>
     public TimeSpan LastHeard { get; set; } = now;
 
-    /// <summary>The latest heartbeat round it answered; 0 if none.</summary>
+    /// <summary>The latest heartbeat round that the follower answered; 0 if none.</summary>
     public ulong AckedRound { get; set; }
 
     /// <summary>The latest round in which the follower fell silent; 0 if none.</summary>
@@ -44,7 +44,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
     public bool IsAbsent { get; set; }
 
     /// <summary>
-    /// Whether a probe is unanswered. No more appends are sent until the follower answers it or a later round.
+    /// Whether a probe is unanswered. No more appends are sent until the follower answers either the probe or a
+    /// heartbeat that was sent after it.
     /// </summary>
     public bool ProbeIsOut { get; private set; }
 

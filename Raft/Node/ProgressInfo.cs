@@ -2,14 +2,14 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
-/// <summary>How a leader treats one follower. The states of etcd's raft.</summary>
+/// <summary>How a leader replicates to one follower. These are the same states as in etcd's raft library.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicationState
 {
     /// <summary>The leader does not know where the logs agree, and sends one append at a time.</summary>
     Probe,
 
-    /// <summary>The logs agree: appends are pipelined, up to the window.</summary>
+    /// <summary>The logs agree, so appends are pipelined up to the in-flight limits.</summary>
     Replicate,
 
     /// <summary>

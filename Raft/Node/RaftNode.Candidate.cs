@@ -13,7 +13,7 @@ public sealed partial class RaftNode
     public void CampaignNow(TimeSpan now)
     {
         Advance(now);
-        // The last leader may still hold a lease. This replica promised to vote for no other, including itself.
+        // The previous leader may still hold a lease, so this replica must not vote for anyone, including itself.
         if (_election.RefusesVotes(_now)) return;
         if (Role is Role.Follower or Role.PreCandidate && Leader.IsNone) Campaign();
     }
@@ -23,7 +23,7 @@ public sealed partial class RaftNode
         if (!MayCampaign) ForgetLeader();
         else if (!Voters.IsOnly(Id)) BecomePreCandidate();
         else if (Role == Role.Follower) BecomeCandidate(isTransfer: false);
-        else _election.Restart(_now); // The disk is slow; another term would only make it slower.
+        else _election.Restart(_now); // The only voter is still writing its vote; a new term would delay it.
     }
 
     // A non-voter waits for the others to elect a leader, however long that takes.
@@ -88,7 +88,7 @@ public sealed partial class RaftNode
             case PreVoteReply: HandleVote(from, Role.PreCandidate, granted: false); break;
             case ReadIndexRequest request: HandleReadIndexRequest(from, request); break;
             case AppendEntriesReply or AppendEntriesRejection or HeartbeatReply or ReadIndexReply or FallenSilent:
-                break; // Late.
+                break; // A late reply to a message sent in an earlier role.
             default: Refuse(); break;
         }
     }

@@ -40,7 +40,7 @@ public sealed partial class RaftNode
             case ReadIndexReply reply: _forwardedReads.HandleReply(reply, _outbox.Next); break;
             case RequestVoteReply or PreVoteReply: break; // Late: the election is over.
             case AppendEntriesReply or AppendEntriesRejection or HeartbeatReply or FallenSilent:
-                break; // Late: we led this term.
+                break; // A late reply from when this replica was the leader of this term.
             default: Refuse(); break;
         }
     }
@@ -93,7 +93,7 @@ public sealed partial class RaftNode
         if (!entries.IsEmpty)
         {
             long bytes = RaftLog.PayloadBytes(entries);
-            if (IsUnflushedFull(bytes)) return; // Dropped; the leader notices by the next heartbeat's answer.
+            if (IsUnflushedFull(bytes)) return; // Drop it. The next heartbeat reply makes the leader resend.
             if (entries[0].Index <= _log.LastIndex) TruncateFrom(entries[0].Index);
             AppendToLog(entries, bytes);
         }

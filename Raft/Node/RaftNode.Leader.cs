@@ -8,11 +8,11 @@ public sealed partial class RaftNode
     private Followers Followers => _leading.Followers;
 
     /// <summary>
-    /// Appends a command if this replica leads. <see cref="ProposeOutcome.Appended"/> promises nothing yet: the entry
-    /// counts once it is committed under <paramref name="id"/>.
+    /// Appends a command if this replica is the leader. <see cref="ProposeOutcome.Appended"/> is not a guarantee: the
+    /// command takes effect only if the entry identified by <paramref name="id"/> is committed.
     /// </summary>
     /// <param name="payload">Must not change afterwards.</param>
-    /// <param name="id">Where it was appended; zero if it was not.</param>
+    /// <param name="id">The id of the new entry; zero if nothing was appended.</param>
     public ProposeOutcome Propose(ReadOnlyMemory<byte> payload, TimeSpan now, out EntryId id) =>
         Propose(EntryKind.Command, payload, now, out id);
 
@@ -44,8 +44,10 @@ public sealed partial class RaftNode
         _election.Restart(_now);
     }
 
-    /// <summary>A leader's view of a follower, a learner too; null if this replica does not lead or does not know the
-    /// other.</summary>
+    /// <summary>
+    /// The leader's view of a follower or learner. Null if this replica is not the leader or does not know that
+    /// follower.
+    /// </summary>
     public ProgressInfo? GetProgress(ReplicaId follower) =>
         Role == Role.Leader && Followers.Find(follower) is { } progress ? Followers.InfoOf(progress, _now) : null;
 

@@ -13,8 +13,9 @@ public sealed partial class RaftNode
 
     private VoterSet Voters => _configurations.Voters;
 
-    // Thesis §4.2.2: a removed voter may campaign until its removal is committed. It may hold the only copy of that
-    // entry, and would then refuse its vote to everyone else. It does not count its own vote.
+    // Thesis §4.2.2: a removed voter may campaign until its removal is committed. It may hold the only copy of the
+    // entry that removes it. It would then refuse to vote for the others, whose logs are shorter, and could block every
+    // election. It does not count its own vote.
     private bool MayCampaign => Configuration.IsVoter(Id)
         || (!IsConfigurationCommitted && _configurations.Before.IsVoter(Id))
         || (_faults.Has(FaultPoint.LearnerCampaigns) && Configuration.IsLearner(Id));
@@ -89,7 +90,8 @@ public sealed partial class RaftNode
     private void TellConfiguration() => _outbox.Next.Configuration =
         new ConfigurationInForce(Configuration, _configurations.InForceIndex, IsConfigurationCommitted);
 
-    // Takes the next step after a configuration is committed. A new leader may inherit this from its predecessor.
+    // Takes the next step of a change once its configuration is committed. An earlier leader may have started the
+    // change.
     private void FinishChange()
     {
         if (!IsConfigurationCommitted) return;

@@ -29,15 +29,15 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Whether a linearizable read may be served now from the applied state, without a round. Ask when the answer is
-    /// produced.
+    /// Whether a linearizable read may be served now from the applied state, without a heartbeat round. Call this at
+    /// the moment the read is answered.
     /// </summary>
     /// <remarks>
-    /// A lease starts when the last round that a quorum answered was sent, and lasts an election timeout less the drift
-    /// margin. During that time no follower of the quorum votes for another replica, except in a leadership transfer.
-    /// So there is no lease during a transfer. Once a <see cref="TimeoutNow"/> was sent there is none for the rest of
-    /// the term, because it may arrive arbitrarily late. A silent leader has no lease until it wakes and completes a
-    /// round.
+    /// A lease starts at the send time of the latest round that a quorum has answered, and lasts one election timeout
+    /// minus the drift margin. During that time no follower in the quorum votes for another replica, except in a
+    /// leadership transfer. There is therefore no lease during a transfer. Once a <see cref="TimeoutNow"/> has been
+    /// sent, there is no lease for the rest of the term, because that message may arrive arbitrarily late. A silent
+    /// leader has no lease until it wakes and completes a round.
     /// </remarks>
     public bool HasLease(TimeSpan now)
     {

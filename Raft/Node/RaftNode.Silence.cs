@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Core;
 
-// An idle group needs neither messages nor ticks. Its leader and followers agree to fall silent, and any event wakes a
-// replica again. A silent follower assumes that its leader's node is alive; the driver watches nodes for all groups at
-// once.
+// An idle group needs neither messages nor ticks. Its leader and followers agree to "fall silent": heartbeats and
+// election timers stop until some event wakes a replica again. A silent follower assumes that its leader's node is
+// alive. The driver monitors node liveness on behalf of all groups.
 public sealed partial class RaftNode
 {
     private Silence _silence;
@@ -24,11 +24,12 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Called by the driver when the replica has been idle for a while. If all followers are up to date, the leader
-    /// offers them silence, once per round of heartbeats. It falls silent when all have accepted.
+    /// asks them to fall silent, at most once per heartbeat round. The leader itself falls silent once all have
+    /// accepted.
     /// </summary>
     /// <param name="absent">
-    /// Members whose nodes do not answer. They get no offer, because a returning replica finds the leader by
-    /// campaigning. The remaining members must be a quorum.
+    /// Members whose nodes are unreachable. They are not asked, which is safe because a returning replica finds the
+    /// leader by campaigning. The remaining members must form a quorum.
     /// </param>
     public void OfferSilence(ReadOnlySpan<ReplicaId> absent, TimeSpan now)
     {
@@ -59,7 +60,9 @@ public sealed partial class RaftNode
         _election.Restart(_now - _options.ElectionTimeout);
     }
 
-    /// <summary>Ends silence for a reason that the core does not see. A leader starts a round at once.</summary>
+    /// <summary>
+    /// Wakes a silent replica because of an event outside the core. A leader starts a heartbeat round at once.
+    /// </summary>
     public void Wake(TimeSpan now)
     {
         Advance(now);
@@ -81,7 +84,8 @@ public sealed partial class RaftNode
         RequireAgreesWithCommitted(offer.Last);
         if (offer.Last != _log.Last) return;
 
-        // Raft §5.3: logs that end with the same entry are the same, and the leader has committed all of its own.
+        // Raft §5.3: logs that end with the same entry are identical. The leader's whole log is committed, so this log
+        // is too.
         _agreement.Extend(offer.Last.Index);
         AdvanceCommit(offer.Last.Index);
         if (!MayFallSilent || !IsSettled) return;
@@ -109,7 +113,7 @@ public sealed partial class RaftNode
         if (!_faults.Has(FaultPoint.LeaseOutlivesSilence)) _leading.Rounds.EndLease();
     }
 
-    // A leader sends heartbeats first. A follower acts as if it had just heard its leader.
+    // On waking, a leader sends heartbeats at once, and a follower acts as if it had just heard from its leader.
     private void Awaken()
     {
         if (Role == Role.Leader)

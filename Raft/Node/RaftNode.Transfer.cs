@@ -6,12 +6,14 @@ public sealed partial class RaftNode
     public bool IsTransferringLeadership => _leading.Transfer.IsUnderWay;
 
     /// <summary>
-    /// Starts handing leadership to <paramref name="target"/>: brings its log up to date, then tells it to campaign.
-    /// Until it wins, or an election timeout has passed, proposals are Busy. This replaces a pending transfer to
-    /// another replica.
+    /// Starts transferring leadership to <paramref name="target"/>: brings its log up to date, then tells it to
+    /// campaign. Proposals are refused as Busy until the target wins or an election timeout has passed. This replaces
+    /// any pending transfer to another replica.
     /// </summary>
-    /// <returns>False, and nothing changes, if this replica does not lead, or the target is itself, unknown, a learner
-    /// or leaving.</returns>
+    /// <returns>
+    /// False if this replica is not the leader, or if the target is this replica, is unknown, is a learner or is being
+    /// removed. Nothing changes in that case.
+    /// </returns>
     public bool TransferLeadership(ReplicaId target, TimeSpan now)
     {
         Wake(now);

@@ -3,9 +3,9 @@ using System.ComponentModel;
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// One replica of one Raft group. Deterministic and single-threaded: every input carries monotonic time, and all
-/// resulting work comes out of <see cref="TakeReady"/>. Call that after each input, or after each batch of inputs,
-/// until <see cref="HasReady"/> is false.
+/// One replica of one Raft group. It is deterministic and single-threaded, and leaves all I/O to its caller, the
+/// "driver". Every input carries monotonic time, and all resulting work comes out of <see cref="TakeReady"/>. Call that
+/// method after each input or batch of inputs, until <see cref="HasReady"/> is false.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftNode
@@ -40,7 +40,8 @@ public sealed partial class RaftNode
         _leading = new LeaderState(this, options, _outbox);
         _forwardedReads = new ForwardedReads(options);
 
-        // The replica may have confirmed a round just before it restarted, so it keeps that promise for one timeout.
+        // The replica may have confirmed a leader's lease just before the restart, so it refuses to vote for one
+        // election timeout.
         if (Term > Term.Zero && !_faults.Has(FaultPoint.PromiseForgottenByRestart)) _election.HearLeader(now);
         else _election.Restart(now);
         if (Voters.IsOnly(Id)) BecomeCandidate(isTransfer: false);
@@ -65,7 +66,7 @@ public sealed partial class RaftNode
     /// <summary>The last entry of the log, durable or not.</summary>
     public EntryId LastEntry => _log.Last;
 
-    /// <summary>The last entry no longer kept in memory; zero if all are.</summary>
+    /// <summary>The last entry that was dropped from memory; zero if none was dropped.</summary>
     public EntryId Compacted => _log.Compacted;
 
     /// <summary>The first index kept in memory; one past <see cref="LastEntry"/> if none is.</summary>
@@ -85,8 +86,8 @@ public sealed partial class RaftNode
     internal ReplicaId VotedFor => _votedFor;
 
     /// <summary>
-    /// Checks the timeouts. It may be called at any rate, because the node compares <paramref name="now"/> and never
-    /// counts ticks.
+    /// Checks the timeouts. It may be called at any rate, because the node compares <paramref name="now"/> with its
+    /// deadlines instead of counting ticks.
     /// </summary>
     public void Tick(TimeSpan now)
     {
@@ -200,8 +201,8 @@ public sealed partial class RaftNode
         _forwardedReads.FailAll(_outbox.Next);
     }
 
-    // A leader of an older term learns our term from the answer and steps down. Otherwise a replica that alone reached
-    // a higher term could never rejoin, since nobody votes for it while that leader lives.
+    // Reply so that a leader of an older term learns our term and steps down. Otherwise a replica whose term is ahead
+    // of all others could never rejoin, because nobody votes for it while that leader is alive.
     private void AnswerOlderTerm(ReplicaId from, RaftMessage message)
     {
         switch (message)

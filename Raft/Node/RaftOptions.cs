@@ -55,7 +55,7 @@ public sealed record RaftOptions
     /// <summary>A deliberate bug for tests to find. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid setting; empty if the options are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

@@ -47,8 +47,10 @@ public sealed class Ready
     /// <c>RaftNode.ReportSnapshotEnded</c>, whether it arrived or not.</summary>
     public List<ReplicaId> SnapshotsToSend { get; } = [];
 
-    /// <summary>A read round this leader itself has to confirm, after checking that its storage is still its own; 0 if
-    /// none.</summary>
+    /// <summary>
+    /// A heartbeat round that the leader itself must confirm; 0 if none. The driver first checks that the replica still
+    /// owns its storage.
+    /// </summary>
     public ulong RoundToConfirm { get; internal set; }
 
     /// <summary>The configuration in force if it has just changed or been committed; else null.</summary>

@@ -6,13 +6,15 @@ namespace Orleans.Raft.Core;
 /// </summary>
 internal sealed class RecentCommit(TimeSpan electionTimeout)
 {
-    // Sampled every half timeout; the sample before this one is Index.
+    // The commit index, sampled every half election timeout. Index normally holds the previous sample.
     private LogIndex _sample;
     private TimeSpan _sampledAt;
 
     public LogIndex Index { get; private set; }
 
-    /// <summary>A new leader does not know how far the log was committed, so it requires all of it.</summary>
+    /// <summary>
+    /// A new leader does not know the commit index yet, so a follower needs the whole log to count as caught up.
+    /// </summary>
     public void BeginLeadership(LogIndex noOpIndex, TimeSpan now)
     {
         Index = noOpIndex;

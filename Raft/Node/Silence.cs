@@ -23,7 +23,9 @@ internal struct Silence
     /// <summary>Ends the silence and forgets its round, which means nothing in another term.</summary>
     public void BeginTerm() => (IsOn, Round) = (false, 0);
 
-    /// <summary>Whether a message is a late copy from before the silence. Such a message wakes nobody.</summary>
+    /// <summary>
+    /// Whether a message is a delayed one from before the group fell silent. It then does not wake the replica.
+    /// </summary>
     public readonly bool IsOldNews(RaftMessage message, Term term) => message switch
     {
         PreVoteReply => true,
