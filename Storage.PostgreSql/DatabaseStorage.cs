@@ -3,8 +3,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// A node's storage in a database: one opening of a slot. It works until a later opening takes the slot. A database
-/// that does not answer, or takes no writes, is asked again until it does.
+/// A node's storage in a "slot", the database schema that takes the place of a data directory. An instance works until
+/// the slot is opened again, by this or another process. If the database is unreachable or rejects writes, calls are
+/// retried until they succeed.
 /// </summary>
 public sealed class DatabaseStorage : INodeStorage
 {
@@ -27,7 +28,7 @@ public sealed class DatabaseStorage : INodeStorage
 
     public StoreId StoreId => _session.StoreId;
 
-    /// <summary>The number of this opening of the slot.</summary>
+    /// <summary>A counter that increases each time the slot is opened, and so identifies this instance.</summary>
     public ulong Incarnation => _session.Incarnation;
 
     public ReadOnlyMemory<byte>? Formation => _journal.Formation;
@@ -47,7 +48,7 @@ public sealed class DatabaseStorage : INodeStorage
         : Trouble ?? $"{_session.Database.Description} does not answer";
 
     /// <inheritdoc/>
-    /// <remarks>The database removes dead rows by itself, so that all bytes count as live.</remarks>
+    /// <remarks>All bytes are reported as live, because the database removes dead rows itself.</remarks>
     public StorageStatus Status => new(
         _tables.LiveBytes, _tables.LiveBytes, _snapshots.RecordedCount, StalledFor, Failure);
 
@@ -56,8 +57,8 @@ public sealed class DatabaseStorage : INodeStorage
     public TimeSpan SlowestFlush => _journal.Stall.LongestOfLastMinute;
 
     /// <summary>
-    /// Opens a slot, and fences every earlier opening of it. The storage owns the database from here on and disposes
-    /// it, also if this throws.
+    /// Opens a slot and fences all instances that opened it earlier. The storage takes ownership of the database and
+    /// disposes it, even if this method throws.
     /// </summary>
     /// <exception cref="DatabaseException">The database does not answer, or refuses. Another attempt may succeed,
     /// unless the failure is final.</exception>
@@ -72,7 +73,7 @@ public sealed class DatabaseStorage : INodeStorage
             if (problems.Count > 0) throw new ArgumentException(string.Join(" ", problems), nameof(options));
             SlotContent content = await database.OpenAsync();
             SortedDictionary<GroupId, GroupRows> groups = SlotRecovery.Check(database.Description, content);
-            await database.DeleteUnrecordedAsync(content.Incarnation); // Only if nothing is damaged.
+            await database.DeleteUnrecordedAsync(content.Incarnation); // Reached only if no damage was found.
             var session = new SlotSession(database, content, options);
             var snapshots = new SnapshotTable(session);
             foreach (GroupRows group in groups.Values)
@@ -129,13 +130,16 @@ public sealed class DatabaseStorage : INodeStorage
     public ValueTask ConfirmAsync() => _confirmations.ConfirmAsync();
 
     /// <inheritdoc/>
-    /// <remarks>As when a process dies, the flush under way may still be applied. The next opening finds all of it or
-    /// nothing. Calls that await something durable throw <see cref="FencedException"/>: their outcome is
-    /// unknown.</remarks>
+    /// <remarks>
+    /// As when a process dies, a flush in progress may still be applied, either completely or not at all. Callers that
+    /// are waiting for a write to become durable get a <see cref="FencedException"/>, and the outcome of their writes
+    /// is unknown.
+    /// </remarks>
     public ValueTask CrashAsync() => CloseAsync();
 
-    /// <summary>Writes what is queued, if the database takes it within <see
-    /// cref="DatabaseStorageOptions.ClosingLimit"/>, then closes.</summary>
+    /// <summary>
+    /// Waits up to <see cref="DatabaseStorageOptions.ClosingLimit"/> for queued writes to finish, then closes.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (Volatile.Read(ref _closing) == 0 && _session.Ended is null) await DrainWithinLimitAsync();
@@ -166,7 +170,7 @@ public sealed class DatabaseStorage : INodeStorage
         {
             await _journal.DrainAsync();
         }
-#pragma warning disable CA1031 // Everyone concerned was told; closing goes on.
+#pragma warning disable CA1031 // The failure has already been reported, and closing must continue.
         catch (Exception) when (_session.Ended is not null)
 #pragma warning restore CA1031
         {

@@ -4,7 +4,7 @@ using NpgsqlTypes;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>A flush as the parameters of the function <c>flush</c>: one array per column.</summary>
+/// <summary>Converts a flush into the parameters of the SQL function <c>flush</c>, one array per column.</summary>
 internal static class FlushParameters
 {
     private const NpgsqlDbType Longs = NpgsqlDbType.Array | NpgsqlDbType.Bigint;
@@ -68,7 +68,7 @@ internal static class FlushParameters
         return column;
     }
 
-    /// <summary>The array itself if the bytes are a whole array, else a copy.</summary>
+    /// <summary>Returns the underlying array if the bytes span all of it, and a copy otherwise.</summary>
     private static byte[] ArrayOf(ReadOnlyMemory<byte> bytes) =>
         MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> segment) && segment.Array is { } array
             && segment.Offset == 0 && segment.Count == array.Length ? array : bytes.ToArray();

@@ -3,8 +3,8 @@ using Npgsql;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// One connection for one command at a time. It is made when it is needed, and given up after any failure. Each new
-/// connection checks the server's settings and identity.
+/// A connection that runs one command at a time. It is opened on demand and discarded after any failure. The server's
+/// settings and identity are checked on every new connection.
 /// </summary>
 internal sealed class PostgresChannel(PostgresOptions options, string description) : IAsyncDisposable
 {
@@ -62,11 +62,14 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
     }
 
     /// <summary>
-    /// Asks for a single value by a command that the server parses and plans once for each connection. The session is
-    /// added as its last parameter, because statements are prepared under names like <c>_p1</c>. If a pooler lets
-    /// connections share sessions, that name may stand for the same statement of another slot.
+    /// Runs a scalar query that is prepared once per connection. The session's backend process id is appended as the
+    /// last parameter, so that the query can detect a pooler that shares sessions between connections. Prepared
+    /// statements have generic names such as <c>_p1</c>, so in a shared session the name could refer to another slot's
+    /// statement.
     /// </summary>
-    /// <param name="sql">Must return null in any other session.</param>
+    /// <param name="sql">
+    /// The query. It must return null if it runs in a different session than its last parameter specifies.
+    /// </param>
     public async Task<T> AskPreparedAsync<T>(string sql, Action<NpgsqlParameterCollection> declare,
         Action<NpgsqlParameterCollection> fill, CancellationToken cancellationToken)
     {
@@ -119,7 +122,7 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
         await using (NpgsqlDataReader reader = await identity.ExecuteReaderAsync(cancellationToken))
         {
             if (!await reader.ReadAsync(cancellationToken))
-                throw PostgresErrors.Schema(description, "The table store is empty");
+                throw PostgresErrors.Schema(description, "The table 'store' is empty");
             PostgresErrors.RequireVersion(description, reader.GetInt32(0), SlotSql.Format);
             server.RequireSame(description, options.Slot, reader.GetInt64(2), reader.GetInt32(3));
         }

@@ -7,9 +7,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>Turns an exception of Npgsql into one that says what to do.</summary>
 internal static class PostgresErrors
 {
-    /// <summary>
-    /// Converts a database exception into one of this component's. Returns other exceptions unchanged.
-    /// </summary>
+    /// <summary>Converts a server or connection error into a storage exception. Returns others unchanged.</summary>
     public static Exception From(Exception exception, string slot) => exception switch
     {
         PostgresException postgres => FromServer(postgres, slot),
@@ -40,17 +38,17 @@ internal static class PostgresErrors
             // A violated constraint, such as a duplicate row, means that the tables are damaged.
             _ when exception.SqlState.StartsWith("23", StringComparison.Ordinal) => SlotCorruption.Found(slot,
                 exception.TableName ?? "unknown", exception.Detail ?? "unknown", said),
-            // Parameters that make no sense are a defect of this program, and trying again would not help.
+            // Invalid parameters indicate a bug in this program, so retrying would not help.
             _ when exception.SqlState.StartsWith("22", StringComparison.Ordinal) => exception,
             _ => new DatabaseException(DatabaseFailure.Unavailable, $"{said}. See the server's log.", exception),
         };
     }
 
     /// <summary>
-    /// Whether a message of the server says that a commit did not wait for its synchronous standbys. The server reports
-    /// such a commit as a success, and only adds a warning. The warning's text is in the server's language, and its
-    /// SQLSTATE can be that of any warning, but it comes from the server's source file <c>syncrep.c</c>. A warning that
-    /// names no source file counts too, because it could be this one.
+    /// Whether a server notice says that a commit did not wait for its synchronous standbys. The server reports such a
+    /// commit as a success and only adds a warning. The warning's text is localised and its SQLSTATE can be generic, so
+    /// it is recognised by its source file, <c>syncrep.c</c>. To be safe, a warning without a source file is treated
+    /// the same way.
     /// </summary>
     public static bool IsUnreplicated(PostgresNotice notice) => string.IsNullOrEmpty(notice.File)
         ? notice.InvariantSeverity == "WARNING"
@@ -62,7 +60,7 @@ internal static class PostgresErrors
         + "for each connection (pgbouncer: pool_mode = session), or connect to the server itself.", inner);
 
     public static DatabaseException Schema(string slot, string found, Exception? inner = null) => new(
-        DatabaseFailure.Schema, $"{found}. The tables of {slot} are not there, or not those of this version. Make or "
+        DatabaseFailure.Schema, $"{found}. The tables of {slot} are missing or have another version. Create or "
         + "upgrade them: dotnet run --project Silo -- init-database", inner);
 
     /// <summary>Throws unless the tables are of the version that this program uses.</summary>

@@ -3,12 +3,12 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>How a <see cref="PostgresSlotDatabase"/> uses its connections.</summary>
 public sealed record PostgresOptions
 {
-    /// <summary>The user, password, host, port and database of the slot, in Npgsql's form. Pooling is not
-    /// used.</summary>
+    /// <summary>
+    /// The Npgsql connection string, with user, password, host, port and database. Pooling is not used.
+    /// </summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>The name of the slot, which is that of its node. In lower case it is the name of the slot's
-    /// schema.</summary>
+    /// <summary>The slot's name, which equals the node's name. The schema has the same name in lower case.</summary>
     public required string Slot { get; init; }
 
     /// <summary>How long a new connection may take. Default 5 s; whole seconds.</summary>

@@ -4,8 +4,10 @@ using NpgsqlTypes;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>A slot in PostgreSQL, over three connections: one for flushes, one for confirmations, one for snapshots, so
-/// that neither delays another.</summary>
+/// <summary>
+/// A slot in PostgreSQL. Flushes, confirmations and snapshots each have their own connection, so that they do not delay
+/// each other.
+/// </summary>
 public sealed class PostgresSlotDatabase : ISlotDatabase
 {
     private readonly PostgresOptions _options;
@@ -59,7 +61,7 @@ public sealed class PostgresSlotDatabase : ISlotDatabase
         if (answer == SlotSql.Fenced) throw FencedBy(flush.Incarnation);
         if (answer != SlotSql.Unsafe) return;
         throw new DatabaseException(DatabaseFailure.Unsafe, $"{Description} has fsync or full_page_writes "
-            + "off since it was opened: what it acknowledges may be lost. Set both to on.");
+            + "off since it was opened: acknowledged writes may be lost. Set both to on.");
     }
 
     public async ValueTask ConfirmAsync(ulong incarnation)

@@ -4,7 +4,7 @@ using Npgsql;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>The settings and identity that a server reports to a new connection.</summary>
-/// <param name="Session">The number of the server's process that answered.</param>
+/// <param name="Session">The process id of the server backend that answered.</param>
 /// <param name="SystemIdentifier">Made by <c>initdb</c>; a server restored from a dump has a different one.</param>
 /// <param name="Timeline">Grows when a standby is promoted, or an older state is recovered.</param>
 internal sealed record ServerState(
@@ -21,7 +21,7 @@ internal sealed record ServerState(
             reader.GetInt32(4), reader.GetInt64(5), reader.GetInt32(6));
     }
 
-    /// <summary>Throws unless what this server acknowledges is durable.</summary>
+    /// <summary>Throws unless the server accepts writes and makes them durable before acknowledging them.</summary>
     public void RequireSafe(string slot)
     {
         if (IsInRecovery)
@@ -57,7 +57,7 @@ internal sealed record ServerState(
     private static void RequireOn(string slot, string setting, string value)
     {
         if (value == "on") return;
-        throw new DatabaseException(DatabaseFailure.Unsafe, $"{slot} has {setting} = {value}: what it acknowledges may "
+        throw new DatabaseException(DatabaseFailure.Unsafe, $"{slot} has {setting} = {value}: acknowledged writes may "
             + $"be lost when its machine fails. Set {setting} to on in postgresql.conf and reload it.");
     }
 }

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>The name of a slot, which is that of its node. In lower case it is the name of the slot's schema.</summary>
+/// <summary>A slot's name, which equals its node's name. The schema has the same name in lower case.</summary>
 internal static partial class SlotName
 {
     /// <summary>The name of the slot's schema, not quoted.</summary>

@@ -14,7 +14,7 @@ public sealed class SlotSchema
     {
     }
 
-    /// <param name="moreSteps">Steps that come after those of this program.</param>
+    /// <param name="moreSteps">Extra migration steps to run after the built-in ones.</param>
     internal SlotSchema(PostgresOptions options, IReadOnlyList<string> moreSteps)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -63,7 +63,9 @@ public sealed class SlotSchema
     });
 
     /// <summary>Throws unless the slot's tables exist and have this program's version.</summary>
-    /// <exception cref="DatabaseException">They do not, or the database does not answer.</exception>
+    /// <exception cref="DatabaseException">
+    /// The tables are missing or have another version, or the database does not answer.
+    /// </exception>
     public Task CheckAsync() => ConnectedAsync(async connection =>
     {
         if (await ReadFormatAsync(connection) is not { } format)
@@ -122,7 +124,7 @@ public sealed class SlotSchema
         if ((long)(await exists.ExecuteScalarAsync())! == 0) return null;
         await using NpgsqlCommand format = MakeCommand(connection, _sql.ReadFormat);
         return await format.ExecuteScalarAsync() as int?
-            ?? throw PostgresErrors.Schema(Description, "The table store is empty");
+            ?? throw PostgresErrors.Schema(Description, "The table 'store' is empty");
     }
 
     private void RequireCurrent(int found) => PostgresErrors.RequireVersion(Description, found, _steps.Count);

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// The SQL of one slot. Unsigned numbers are stored as signed ones with the same bits. Ids of groups, indexes and
-/// numbers of flushes always stay far below the values for which that matters.
+/// The SQL statements for one slot. Unsigned numbers are stored as signed numbers with the same bits. Group ids,
+/// indexes and flush numbers never get large enough to turn negative.
 /// </summary>
 internal sealed class SlotSql(string schema)
 {
@@ -34,10 +34,10 @@ internal sealed class SlotSql(string schema)
         """;
 
     /// <summary>
-    /// Fixes a connection's settings, so that those of the server, database or role never affect it. Only this
-    /// program's time limits apply (<see cref="PostgresOptions"/>): the server's would end an idle connection, or fail
-    /// a long read every time. Sequential scans are off, so that plans made for small tables stay good when the tables
-    /// grow. Older servers do not know all of these settings.
+    /// Overrides a connection's settings, so that server, database and role defaults do not affect it. Server-side
+    /// timeouts are disabled, because they would close an idle connection or abort every attempt at a long read; only
+    /// the timeouts in <see cref="PostgresOptions"/> apply. Sequential scans are disabled, so that plans made for small
+    /// tables stay efficient as the tables grow. Settings that an older server does not know are skipped.
     /// </summary>
     public static string Pin =>
         """
@@ -61,8 +61,10 @@ internal sealed class SlotSql(string schema)
 
     public static string SchemaExists => "select count(*) from pg_namespace where nspname = $1";
 
-    /// <summary>Ends the connections of earlier openings. If the host of one vanished in the middle of a flush, its
-    /// connection would hold up the next flush.</summary>
+    /// <summary>
+    /// Terminates the connections of instances that opened the slot earlier. If such an instance's host vanished during
+    /// a flush, its connection would block the next flush.
+    /// </summary>
     public static string EndOthers =>
         """
         select count(pg_terminate_backend(pid)) from pg_stat_activity
@@ -117,9 +119,10 @@ internal sealed class SlotSql(string schema)
         """;
 
     /// <summary>
-    /// Whether this is the current incarnation; null unless it runs in the session that the last parameter names. If
-    /// the server has synchronous standbys, the transaction writes a message and waits until they have it. So a server
-    /// that was replaced by one of its standbys does not answer, even if it has not noticed that.
+    /// Checks whether the given incarnation is still current. Returns null unless it runs in the session that the last
+    /// parameter specifies. If the server has synchronous standbys, the transaction also writes a WAL message and waits
+    /// for them to receive it. A former primary that a standby has replaced therefore never answers, even if it is
+    /// unaware of the failover.
     /// </summary>
     public string Confirm =>
         $"""
@@ -191,9 +194,10 @@ internal sealed class SlotSql(string schema)
         """;
 
     /// <summary>
-    /// The first update locks the row that every flush and every opening changes, and finds out whether this flush
-    /// comes late. If the flush was applied before, that row is written once more: the first transaction may have ended
-    /// without waiting for a standby, and this one waits for all that came before it.
+    /// Creates the SQL function <c>flush</c>. Its first update locks the single row of the <c>opening</c> table, which
+    /// changes with every flush and whenever the slot is opened. That update also detects a flush that is fenced or was
+    /// already applied. In the latter case the row is written again: the original transaction may have committed
+    /// without waiting for a standby, and the new commit waits until all earlier ones are replicated.
     /// </summary>
     private string CreateFlush =>
         $"""

@@ -22,7 +22,9 @@ public enum DatabaseFailure
     /// </summary>
     Unsafe,
 
-    /// <summary>The slot's schema is missing or has another version. A command makes or upgrades it.</summary>
+    /// <summary>
+    /// The slot's schema is missing or has another version. The <c>init-database</c> command creates or upgrades it.
+    /// </summary>
     Schema,
 
     /// <summary>This does not seem to be the database that the slot was last written to, so it may lack acknowledged

@@ -4,9 +4,9 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// The database operations that a node's storage needs. One opening of the slot uses it. Each member is one request and
-/// one reply, and each write names the incarnation of the opening that makes it. A flush, a confirmation and several
-/// operations on snapshots may be under way at the same time, but never two flushes or two confirmations.
+/// The database operations that a node's storage needs. Each instance opens its slot once and gets a new incarnation
+/// number, which every write then carries. Each member is one request and one reply. A flush, a confirmation and
+/// several snapshot operations may run concurrently, but never two flushes or two confirmations.
 /// </summary>
 /// <remarks>
 /// Every member throws <see cref="DatabaseException"/> if the database does not answer or refuses. A write may then
@@ -19,40 +19,44 @@ public interface ISlotDatabase : IAsyncDisposable
     /// <summary>Names the database and the slot in messages, without secrets.</summary>
     string Description { get; }
 
-    /// <summary>Takes the next incarnation, then reads everything that is stored. From then on no earlier opening can
-    /// write or confirm anything.</summary>
+    /// <summary>
+    /// Increments the slot's incarnation, then reads all stored data. From then on, earlier incarnations can neither
+    /// write nor confirm.
+    /// </summary>
     ValueTask<SlotContent> OpenAsync();
 
     /// <summary>Removes the chunks of snapshots that earlier incarnations wrote and that no row refers to.</summary>
     ValueTask DeleteUnrecordedAsync(ulong incarnation);
 
-    /// <summary>Makes all of a flush durable, or nothing of it.</summary>
+    /// <summary>Applies a flush atomically and durably.</summary>
     /// <exception cref="FencedException">
-    /// A later opening took the slot; this flush changed nothing and never will.
+    /// The slot has been opened again. This flush was not applied and never will be.
     /// </exception>
     ValueTask FlushAsync(SlotFlush flush);
 
-    /// <summary>Completes if at some moment after the call no later opening had taken the slot.</summary>
-    /// <exception cref="FencedException">A later opening took the slot.</exception>
+    /// <summary>Confirms that the incarnation is still current. The check runs after this call begins.</summary>
+    /// <exception cref="FencedException">The slot has been opened again.</exception>
     ValueTask ConfirmAsync(ulong incarnation);
 
     /// <summary>Makes one chunk of an unrecorded snapshot durable.</summary>
-    /// <exception cref="FencedException">A later opening took the slot.</exception>
+    /// <exception cref="FencedException">The slot has been opened again.</exception>
     ValueTask WriteChunkAsync(ulong incarnation, SnapshotChunkRow chunk);
 
     /// <summary>One chunk of a snapshot; null if it is not there.</summary>
     ValueTask<SnapshotChunkRow?> ReadChunkAsync(SnapshotKey snapshot, int number);
 
     /// <summary>Removes the chunks of a snapshot that nothing needs.</summary>
-    /// <exception cref="FencedException">A later opening took the slot, and removes the chunks itself.</exception>
+    /// <exception cref="FencedException">
+    /// The slot has been opened again. The new incarnation removes the chunks itself.
+    /// </exception>
     ValueTask DeleteSnapshotAsync(ulong incarnation, SnapshotKey snapshot);
 }
 
-/// <summary>All that one flush changes; applied in one transaction.</summary>
-/// <param name="Incarnation">The incarnation of the opening that writes the flush.</param>
-/// <param name="Number">One more than that of the flush before, over all incarnations.</param>
+/// <summary>The changes of one flush, which are applied in one transaction.</summary>
+/// <param name="Incarnation">The incarnation that writes the flush.</param>
+/// <param name="Number">The previous flush's number plus one. Numbering continues across incarnations.</param>
 /// <param name="Deleted">Entries to delete, before others are inserted.</param>
-/// <param name="Replicas">Rows that replace those of their groups.</param>
+/// <param name="Replicas">The new replica rows. Each replaces its group's existing row.</param>
 /// <param name="Entries">Entries to insert. None of them is in the table once those in <paramref name="Deleted"/> are
 /// gone.</param>
 /// <param name="Formation">Replaces the formation record; null leaves it as it is.</param>
@@ -79,7 +83,7 @@ public sealed record SlotContent(
 public sealed record FormationRow(ReadOnlyMemory<byte> Data, uint Checksum);
 
 /// <summary>Everything about a group except its entries.</summary>
-/// <param name="Incarnation">How often a replica of the group was opened.</param>
+/// <param name="Incarnation">How many times a replica of the group has been opened.</param>
 /// <param name="Replica">The replica whose state is stored; none if it was removed.</param>
 /// <param name="Removed">The highest id of a removed replica.</param>
 /// <param name="Snapshot">The recorded snapshot; null if none.</param>
@@ -94,8 +98,9 @@ public sealed record ReplicaRow(
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoredSnapshot(SnapshotFile File, SnapshotKey Key, int ChunkBytes);
 
-/// <summary>Names a snapshot's chunks: by the incarnation of the opening that wrote it, and by its number among the
-/// snapshots of that opening.</summary>
+/// <summary>
+/// Identifies a snapshot's chunks by the incarnation that wrote them and a sequence number within that incarnation.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotKey(ulong Incarnation, int Number)
 {

@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// CRC-32C of the store's id, a row's key and all its fields. So no row is ever taken for another one, or for one of
-/// another store.
+/// The CRC-32C of the store id, a row's key and all its fields. Including the key and the store id ensures that a row
+/// is not mistaken for a different row or for a row of another store.
 /// </summary>
 internal readonly struct RowChecksum
 {

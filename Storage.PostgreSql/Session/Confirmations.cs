@@ -1,7 +1,8 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>
-/// Asks the database whether this is still the latest opening. Callers that arrive during a query share the next query.
+/// Asks the database whether this incarnation still owns the slot. Callers that arrive during a query share the next
+/// query.
 /// </summary>
 internal sealed class Confirmations(SlotSession session)
 {

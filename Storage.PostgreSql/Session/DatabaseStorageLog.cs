@@ -17,6 +17,6 @@ internal static partial class DatabaseStorageLog
     [LoggerMessage(3, LogLevel.Information, "{Slot} answers again")]
     public static partial void TroubleEnded(this ILogger logger, string slot);
 
-    [LoggerMessage(5, LogLevel.Warning, "{Slot} was opened elsewhere: this opening ends. {Reason}")]
+    [LoggerMessage(5, LogLevel.Warning, "{Slot} was opened elsewhere, so this instance stops using it. {Reason}")]
     public static partial void SlotTaken(this ILogger logger, string slot, string reason);
 }

@@ -7,19 +7,22 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// <summary>How a <see cref="DatabaseStorage"/> works.</summary>
 public sealed record DatabaseStorageOptions
 {
-    /// <summary>Where flushes are composed and observers are called.</summary>
+    /// <summary>The scheduler that builds flushes and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }
 
     /// <summary>Measures how long a flush takes, and the pauses between attempts.</summary>
     public required TimeProvider Time { get; init; }
 
-    /// <summary>Most bytes of entries in one flush, unless a single write is larger. Default 8 MiB; at least 4
-    /// KiB.</summary>
+    /// <summary>
+    /// The maximum size of the entries in a flush; only a single larger write can exceed it. Default 8 MiB; at least
+    /// 4 KiB.
+    /// </summary>
     public int MaxFlushBytes { get; init; } = 8 << 20;
 
     /// <summary>
-    /// How long a flush may wait for groups that were writing just before; it never waits longer than the last flush
-    /// took, rounded up to whole milliseconds. Default 5 ms, at most 100 ms. If zero, it never waits.
+    /// How long a flush may be delayed so that recently active groups can join it. The delay also never exceeds the
+    /// duration of the previous flush, rounded up to whole milliseconds. Default 5 ms, at most 100 ms. Zero disables
+    /// the delay.
     /// </summary>
     public TimeSpan GatherLimit { get; init; } = TimeSpan.FromMilliseconds(5);
 
@@ -34,22 +37,24 @@ public sealed record DatabaseStorageOptions
     /// <summary>The longest pause between two attempts. Default 1 s.</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long closing waits for the database to take what is queued. Default 5 s.</summary>
+    /// <summary>How long closing waits for queued writes to finish. Default 5 s.</summary>
     public TimeSpan ClosingLimit { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The bytes of log entries and snapshots that count as a full disk, at least 1 MiB. PostgreSQL does not
-    /// tell its free space. Default null: no limit.</summary>
+    /// <summary>
+    /// The total size of log entries and snapshots at which the storage counts as full; at least 1 MiB. This setting
+    /// exists because PostgreSQL does not report its free space. Default null: no limit.
+    /// </summary>
     public long? QuotaBytes { get; init; }
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Deliberate bugs, for tests that must find them. Default none.</summary>
+    /// <summary>Deliberate bugs that tests enable to prove that they detect them. Default none.</summary>
     internal FaultPoints Faults { get; init; }
 
     // Kept short, because a slow database goes unnoticed while a flush waits for other groups.
     private static readonly TimeSpan LongestGatherLimit = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid setting; empty if the options are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();

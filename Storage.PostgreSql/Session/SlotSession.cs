@@ -2,8 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>One opening of a slot. It asks its database until the database answers. It ends once: when it is closed,
-/// when a later opening takes the slot, or when the database fails for good.</summary>
+/// <summary>
+/// A session on an open slot. It retries database calls until they succeed. The session ends permanently when it is
+/// closed, when the slot is opened again, or when the database reports an unrecoverable failure.
+/// </summary>
 internal sealed class SlotSession(ISlotDatabase database, SlotContent content, DatabaseStorageOptions options)
 {
     private readonly Lock _lock = new();
@@ -20,13 +22,13 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
 
     public RowChecksum Checksum { get; } = new(content.StoreId);
 
-    /// <summary>Why this opening ended; null while it goes on.</summary>
+    /// <summary>Why this session ended; null while it is active.</summary>
     public Exception? Ended => _ended;
 
-    /// <summary>Called once when this opening ends, with the reason.</summary>
+    /// <summary>Called once when this session ends, with the reason.</summary>
     public Action<Exception>? OnEnd { get; set; }
 
-    /// <summary>Ends this opening; only the first reason is kept.</summary>
+    /// <summary>Ends this session; only the first reason is kept.</summary>
     public void End(Exception reason)
     {
         if (!TryEnd(reason)) return;
@@ -34,11 +36,11 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
         OnEnd?.Invoke(reason);
     }
 
-    /// <summary>Ends this opening because nobody needs it any more.</summary>
+    /// <summary>Ends this session because the storage is closing.</summary>
     public void Close()
     {
-        var reason = new FencedException("The storage was closed or crashed. Whether what was under way is durable is not "
-            + "known. Open the storage again.");
+        var reason = new FencedException("The storage was closed or crashed. Pending writes may or may not be "
+            + "durable. Open the storage again.");
         if (TryEnd(reason)) OnEnd?.Invoke(reason);
     }
 
@@ -47,8 +49,10 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
         if (_ended is { } reason) throw reason;
     }
 
-    /// <summary>Asks again and again, with growing pauses, until the database answers. Throws the reason once this
-    /// opening has ended.</summary>
+    /// <summary>
+    /// Retries a call with exponential backoff until the database answers. If the session ends first, throws the
+    /// exception that ended it.
+    /// </summary>
     /// <param name="trouble">
     /// Called with the reason for each failed attempt, and with null once the database has answered.
     /// </param>
@@ -67,7 +71,7 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
                 T answer = await question(database);
                 if (told is not null) options.Logger.TroubleEnded(database.Description);
                 trouble?.Invoke(null);
-                ThrowIfEnded(); // An answer must not be used once this opening has ended.
+                ThrowIfEnded(); // An answer must not be used once this session has ended.
                 return answer;
             }
             catch (Exception) when (_ended is not null)
@@ -109,7 +113,7 @@ internal sealed class SlotSession(ISlotDatabase database, SlotContent content, D
         }
     }
 
-    /// <summary>Waits for the given time, or until this opening ends.</summary>
+    /// <summary>Waits for the given time, or until this session ends.</summary>
     private async ValueTask PauseAsync(TimeSpan length)
     {
         var over = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,7 +1,9 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>Reads one snapshot's content. Each row is checked, and the whole if it is read from start to
-/// end.</summary>
+/// <summary>
+/// Reads a snapshot's content from its rows, and verifies the checksum of each row. If the caller reads the whole
+/// snapshot sequentially, the checksum of the entire content is verified too.
+/// </summary>
 internal sealed class SnapshotReader(SlotSession session, StoredSnapshot stored, Action released) : ISnapshotReader
 {
     private readonly ContentCheck _check = new(stored.File);

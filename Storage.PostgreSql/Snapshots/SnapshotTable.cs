@@ -19,7 +19,7 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
         }
     }
 
-    /// <summary>Registers the snapshot that a group's row names when the slot is opened.</summary>
+    /// <summary>Registers a group's recorded snapshot while the slot is being opened.</summary>
     public void Recover(StoredSnapshot recorded)
     {
         _stored[recorded.File] = recorded;
@@ -46,8 +46,8 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
     }
 
     /// <summary>
-    /// Registers a snapshot whose chunks are all durable. False if nobody needs it: a newer one is recorded by now, or
-    /// it is here already.
+    /// Registers a snapshot whose chunks are all durable. Returns false if it has been superseded or is already
+    /// registered.
     /// </summary>
     public bool TryFinish(StoredSnapshot finished)
     {
@@ -60,7 +60,8 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
     }
 
     /// <summary>
-    /// Removes chunks that are no longer needed. If this opening ends first, the next opening removes them.
+    /// Removes chunks that are no longer needed. If the session ends first, they are removed the next time the slot is
+    /// opened.
     /// </summary>
     public async Task RemoveAsync(SnapshotKey key)
     {

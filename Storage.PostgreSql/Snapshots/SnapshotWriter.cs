@@ -2,8 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>Writes one snapshot as rows of one size. It waits while the database does not answer. If the database is
-/// full, only this snapshot is lost.</summary>
+/// <summary>
+/// Writes one snapshot as fixed-size rows, retrying while the database is unreachable. If the database is full, only
+/// this snapshot fails.
+/// </summary>
 internal sealed class SnapshotWriter(
     SnapshotTable table, SlotSession session, ReplicaStorage replica, EntryId last, SnapshotKey key) : ISnapshotWriter
 {
@@ -36,7 +38,7 @@ internal sealed class SnapshotWriter(
     {
         ThrowIfUseless();
         if (_filled > 0) await WriteChunkAsync();
-        replica.ThrowIfNotCurrent(); // Another incarnation may have opened meanwhile.
+        replica.ThrowIfNotCurrent(); // The replica may have been reopened meanwhile.
         var file = new SnapshotFile(replica.Group, replica.Replica, last, LengthBytes, _checksum);
         _ended = true;
         if (!table.TryFinish(new StoredSnapshot(file, key, _chunkBytes))) await table.RemoveAsync(key);
@@ -65,7 +67,7 @@ internal sealed class SnapshotWriter(
         _filled = 0;
     }
 
-    /// <summary>Grows the buffer step by step, because small snapshots need no large one.</summary>
+    /// <summary>Grows the buffer on demand, so that a small snapshot does not allocate a large buffer.</summary>
     private void MakeRoom(int bytes) =>
         Array.Resize(ref _chunk, (int)Math.Min(_chunkBytes, Math.Max(_chunk.Length * 2L, _filled + (long)bytes)));
 

@@ -9,7 +9,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
 
     private const int EntryHeaderBytes = 29;
 
-    // The indexes that the table holds, both included; none if the first is above the last.
+    // The inclusive range of indexes in the table. The range is empty if _storedFirst > _storedLast.
     private ulong _storedFirst = 1;
     private ulong _storedLast;
 
@@ -22,7 +22,9 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
     /// <summary>The recorded snapshot, and where its chunks are; null if there is none.</summary>
     public StoredSnapshot? Snapshot { get; private set; }
 
-    /// <summary>Loads the group's rows when the slot is opened. Returns their problem; null if there is none.</summary>
+    /// <summary>
+    /// Loads the group's rows when the slot is opened. Returns an error message if they are inconsistent, else null.
+    /// </summary>
     public string? Recover(ReplicaRow row, ReadOnlySpan<EntryRow> entries)
     {
         Snapshot = row.Snapshot;
@@ -33,7 +35,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
         for (int i = 0; i < recovered.Length; i++, expected = expected.Next())
         {
             recovered[i] = entries[i].Entry;
-            if (recovered[i].Index != expected) return $"entry {expected} is missing, {recovered[i].Index} is there";
+            if (recovered[i].Index != expected) return $"entry {expected} is missing; found {recovered[i].Index}";
         }
         if (recovered.Length == 0) return null;
         ReplaceEntries(recovered);
@@ -82,7 +84,7 @@ internal sealed class GroupRows(GroupId group) : JournalGroup(group)
         (_storedFirst, _storedLast) = Entries.Count > 0 ? (first, LastIndex.Value) : (1, 0);
     }
 
-    /// <summary>By how many bytes the group's rows grew since this was last asked.</summary>
+    /// <summary>Returns how many bytes the group's rows have grown since the previous call.</summary>
     public long TakeGrowth()
     {
         long growth = RowBytes + Entries.PayloadBytes + ((long)Entries.Count * EntryHeaderBytes) - _countedBytes;

@@ -2,8 +2,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
 
-/// <summary>Writes a journal's batches to the tables of a slot: one transaction, and so one round trip, per batch. The
-/// database is asked until it answers.</summary>
+/// <summary>
+/// Writes a journal's batches to the tables of a slot, with one transaction and one round trip per batch. Each
+/// transaction is retried until the database answers.
+/// </summary>
 internal sealed class TableWriter : IBatchWriter
 {
     // The approximate size of a row without its payload.
@@ -109,7 +111,7 @@ internal sealed class TableWriter : IBatchWriter
         _changed.Clear();
         var flush = new SlotFlush(_session.Incarnation, _lastFlush + 1, deleted, rows, entries, _formation);
         _formation = null;
-        if (!flush.IsEmpty) _lastFlush++; // Either the flush is applied, or this opening ends.
+        if (!flush.IsEmpty) _lastFlush++; // Either the flush is applied, or the session ends.
         return flush;
     }
 
