@@ -28,8 +28,8 @@ public sealed partial class EmbeddedCluster
     public Task AddAsync(NodeName node, CancellationToken cancellationToken = default) => ControlAsync(async () =>
     {
         if (!NodeFolders.IsFolderName(node.Value))
-            throw new KeyValueArgumentException("BadArgument", $"'{node}' cannot be a node's name, which is its "
-                + $"folder's, too: use 1 to {NodeFolders.MaxNameLength} letters, digits, dots, dashes and underscores, a "
+            throw new KeyValueArgumentException("BadArgument", $"'{node}' cannot be a node's name, which is also its "
+                + $"folder name: use 1 to {NodeFolders.MaxNameLength} letters, digits, dots, dashes and underscores, a "
                 + "letter or digit first.");
         if (_nodes.ContainsKey(node))
         {
@@ -38,12 +38,12 @@ public sealed partial class EmbeddedCluster
         }
         if (!_names.Contains(node) && _names.Length >= EmbeddedOptions.MaxNodes)
             throw new KeyValueArgumentException("BadArgument",
-                $"There are {_names.Length} nodes; one process has no more than {EmbeddedOptions.MaxNodes}.");
+                $"There are {_names.Length} nodes; one process can run at most {EmbeddedOptions.MaxNodes}.");
         // A node that lost its data may start empty only after the cluster has removed it.
         if (IsMember(node) && await _folders.IsEmptyAsync(node) && !await WasRemovedAsync(node, cancellationToken))
             throw Refuse(_folders.Gone(node));
         await StartNodeAsync(node, cancellationToken);
-        // The node was let in. It is listed from here on, even if the controller cannot be asked.
+        // The cluster has admitted the node, so list it even if the check below cannot reach the controller.
         NodeName[] before = _names;
         if (!before.Contains(node)) _names = [.. before, node];
         try
@@ -71,7 +71,9 @@ public sealed partial class EmbeddedCluster
         return Task.CompletedTask;
     }, cancellationToken);
 
-    /// <summary>An isolated node must not conduct a recovery: it would consider all other nodes lost.</summary>
+    /// <summary>
+    /// Runs a recovery on a node that is not isolated. An isolated node would consider all other nodes lost.
+    /// </summary>
     private Task<GroupReply> RecoverAsync(RecoverRequest request) =>
         _nodes.Values.Where(node => node.CanRecover && !_network.IsIsolated(node.Name)).MinBy(node => node.Name)
             ?.RecoverAsync(request) ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
@@ -81,8 +83,9 @@ public sealed partial class EmbeddedCluster
         ? null
         : _lost.GetValueOrDefault(node)?.Describe(isMember: !wasRemoved && IsMember(node));
 
-    /// <summary>Makes the exception that says why a node cannot start. From now on the status shows the
-    /// problem.</summary>
+    /// <summary>
+    /// Records why a node cannot start, so that the status shows it, and returns the exception to throw.
+    /// </summary>
     private AdministrationRefusedException Refuse(LostNode lost)
     {
         if (_names.Contains(lost.Name)) _lost[lost.Name] = lost;

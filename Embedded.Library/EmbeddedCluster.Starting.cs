@@ -3,13 +3,13 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Embedded;
 
-/// <content>How the nodes start: all together, or one in a cluster that runs.</content>
+/// <content>Starts nodes, either all together or one at a time in a running cluster.</content>
 public sealed partial class EmbeddedCluster
 {
     /// <summary>Completes when it is known which nodes without usable data are still members of the cluster.</summary>
     internal Task LostNodesChecked { get; private set; } = Task.CompletedTask;
 
-    /// <summary>The first names under which nodes can be added now.</summary>
+    /// <summary>Returns the lowest names of the form <c>node-N</c> that are available for new nodes.</summary>
     internal async Task<IReadOnlyList<NodeName>> FindFreeNamesAsync(int count)
     {
         var free = new List<NodeName>();
@@ -56,8 +56,10 @@ public sealed partial class EmbeddedCluster
         }
     }
 
-    /// <summary>Does one part of the start on all nodes. In a cluster that exists, a node whose data turns out to be
-    /// unusable is left out, as long as enough others remain.</summary>
+    /// <summary>
+    /// Runs one startup step on all nodes. In an existing cluster, a node whose data turns out to be unusable is left
+    /// out, as long as enough other nodes remain.
+    /// </summary>
     private async Task OnAllNodesAsync(StoreRoster roster, Func<StoreNode, Task> part)
     {
         await Task.WhenAll(_nodes.Values.Select(async node =>
@@ -76,8 +78,10 @@ public sealed partial class EmbeddedCluster
         if (!_lost.IsEmpty) roster.RequireEnough([.. _nodes.Keys], _lost.Values);
     }
 
-    /// <summary>Drops lost nodes that were removed from the cluster. The folders of the other nodes may not say that
-    /// yet.</summary>
+    /// <summary>
+    /// Stops tracking lost nodes that have been removed from the cluster. This asks the controller, because the records
+    /// in the other nodes' folders may not show the removal yet.
+    /// </summary>
     private async Task CheckLostNodesAsync()
     {
         try
@@ -127,7 +131,7 @@ public sealed partial class EmbeddedCluster
         }
         catch (Exception failure)
         {
-            // A node that is only half open would count as up, and could not be started again.
+            // Stop the partly started node. Otherwise it would count as up and could not be started again.
             await StopNodeAsync(node);
             if (failure is TimeoutException)
                 throw new UnavailableException($"{name} was not let in within {FormationTimeout.TotalSeconds:F0} s, and "

@@ -53,11 +53,11 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     internal StoreNode? Find(NodeName node) => _nodes.GetValueOrDefault(node);
 
     /// <summary>
-    /// Opens or creates the data directory and starts all nodes. A node whose data is missing, damaged or not its own
-    /// stays down if the others can serve without it: its <see cref="NodeStatus.Problem"/> in
-    /// <see cref="GetStatusAsync"/> says why, and what to do. The commands named there are
-    /// <see cref="StartAsync(NodeName, CancellationToken)"/>, <see cref="ReplaceNodeRequest"/> and
-    /// <see cref="AddAsync"/>.
+    /// Opens or creates the data directory and starts all nodes. If a node's data is missing, damaged or belongs to
+    /// another node, the node stays down, provided that the others can serve without it. Its
+    /// <see cref="NodeStatus.Problem"/> in <see cref="GetStatusAsync"/> gives the reason and the remedy. The shell
+    /// commands in that text correspond to <see cref="StartAsync(NodeName, CancellationToken)"/>,
+    /// <see cref="ReplaceNodeRequest"/> and <see cref="AddAsync"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem.</exception>
     /// <exception cref="FormationException">Too few nodes have their data, or the cluster was formed with another

@@ -18,6 +18,6 @@ internal sealed record LostNode(NodeName Name, string Cause, string Folder, bool
         return isMember
             ? $"{Name} does not run: {Cause} When that is mended, say 'start {Name}'. If its data is lost, say "
                 + $"'node replace {Name}', then {makeRoom}say 'node add {Name}'."
-            : $"{Name} does not run: {Cause} The cluster does not count on its data: {makeRoom}say 'node add {Name}'.";
+            : $"{Name} does not run: {Cause} The cluster no longer needs its data: {makeRoom}say 'node add {Name}'.";
     }
 }

@@ -12,7 +12,8 @@ internal sealed class Membership
     /// <param name="witnesses">The nodes whose records are read: at least one, all from the same cluster.</param>
     public Membership(OpenedNode[] witnesses)
     {
-        // Ignore the folders of expelled nodes, however many there are: their records predate the recovery.
+        // Ignore the folders of nodes that a recovery expelled, even if they are the majority. Their records predate
+        // that recovery.
         var expelled = witnesses.SelectMany(witness => witness.Record!.Expelled).Select(node => node.Store).ToHashSet();
         _witnesses = witnesses = Array.FindAll(witnesses, witness => !expelled.Contains(witness.Storage.StoreId));
         if (witnesses.Length == 0)
@@ -37,13 +38,15 @@ internal sealed class Membership
         OpenedNode[] witnesses = WitnessesFor(node);
         FormationNode[] known =
             [.. witnesses.SelectMany(witness => witness.Record!.Members).Where(member => member.Name == node)];
-        // Every record began with the nodes that formed the cluster. If such a node is missing in a record, it has left
-        // the cluster. It may have come back later with another store.
+        // Every record initially lists all founding nodes, so a founding node that is missing from any record has left
+        // the cluster. It may have rejoined later with a different store.
         return known.Length == witnesses.Length || known.Any(member => !Latest.Nodes.Contains(member));
     }
 
-    /// <summary>The records that tell whether a node is a member. A node's own record only says what was true when the
-    /// node ran last, so it counts only if there is no other.</summary>
+    /// <summary>
+    /// The nodes whose records decide whether the given node is a member. The node's own record dates from its last
+    /// run, so it is used only if no other record exists.
+    /// </summary>
     private OpenedNode[] WitnessesFor(NodeName node)
     {
         OpenedNode[] others = [.. _witnesses.Where(witness =>

@@ -17,20 +17,22 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
 {
     public const int MaxNameLength = 64;
 
-    /// <summary>The beginning of the names that nodes get unless an operator chooses one.</summary>
+    /// <summary>The prefix of default node names.</summary>
     private const string GivenName = "node-";
 
     public string Root { get; } = Path.GetFullPath(options.DataDirectory);
 
-    /// <summary>Where a node's data is, in words.</summary>
+    /// <summary>Describes the location of a node's data, for messages.</summary>
     public string PlaceOf(NodeName node) => options.OpenStorage is null ? PathOf(node) : $"the storage of {node}";
 
     public static bool IsFolderName(string name) => name.Length is > 0 and <= MaxNameLength
         && char.IsAsciiLetterOrDigit(name[0])
         && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_');
 
-    /// <summary>Whether the cluster is an embedded store: only these are formed by <c>node-1</c>, <c>node-2</c> and so
-    /// on. Silos may keep their data in the same data directory.</summary>
+    /// <summary>
+    /// Whether the cluster is an embedded store rather than a cluster of silos, which may share the data directory.
+    /// Only an embedded store has founding nodes named <c>node-1</c>, <c>node-2</c> and so on.
+    /// </summary>
     public static bool IsEmbedded(FormationRecord cluster) => !cluster.Nodes.Select(node => node.Name)
         .Except(new EmbeddedOptions { Nodes = cluster.Nodes.Count }.NodeNames).Any();
 
@@ -63,7 +65,8 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
     }
 
     /// <summary>
-    /// Inspects a node's folder. Storage that is not a folder counts as a store, because only opening it can tell.
+    /// Inspects a node's folder. Custom storage, such as a database, is assumed to hold a store, because it cannot be
+    /// inspected without opening it.
     /// </summary>
     /// <exception cref="DiskException">The folder cannot be read.</exception>
     public async Task<DirectoryContent> InspectAsync(NodeName node)
@@ -110,7 +113,9 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
     public LostNode Failed(NodeName node, Exception failure) =>
         new(node, $"{failure.Message.TrimEnd('.')}.", PlaceOf(node), HasRemains: true, failure);
 
-    /// <summary>A node whose folder holds another node's or another cluster's data; null if it does not.</summary>
+    /// <summary>
+    /// Describes the node as lost if its folder holds the data of another node or cluster; otherwise returns null.
+    /// </summary>
     public LostNode? FindOwner(OpenedNode node, FormationRecord cluster)
     {
         if (node.Record is not { } record) return null;

@@ -15,13 +15,15 @@ internal sealed record StoreRoster(
     /// <summary>The nodes that cannot start.</summary>
     public IReadOnlyList<LostNode> Lost { get; init; } = [];
 
-    /// <summary>Whether one node is enough.</summary>
+    /// <summary>Whether the store may start with as few as one usable node.</summary>
     public bool StartsWithoutMajority { get; init; }
 
     private int Majority => (Members.Count / 2) + 1;
 
-    /// <summary>Throws unless a majority of the nodes is present, or a majority of the meta group's voters: these can
-    /// replace the other nodes.</summary>
+    /// <summary>
+    /// Throws unless a majority of all nodes or a majority of the meta group's voters is present. The latter is enough
+    /// because the meta group can replace the missing nodes.
+    /// </summary>
     public void RequireEnough(IReadOnlyCollection<NodeName> present, IEnumerable<LostNode> lost)
     {
         if (Members.Count(present.Contains) >= (StartsWithoutMajority ? 1 : Majority)) return;
@@ -37,7 +39,7 @@ internal sealed record StoreRoster(
     /// <summary>Says which nodes are lost and why.</summary>
     private Exception Refusal(LostNode[] lost) => Refusal(lost,
         $"The store in {Root} cannot start: {Members.Count - lost.Length} of its {Members.Count} nodes can be used, and it "
-        + $"takes {Majority}. Its data was not changed. {Causes(lost)} Mend that, or put back what is missing, and start "
+        + $"takes {Majority}. Its data was not changed. {Causes(lost)} Fix that or restore the missing data, and start "
         + "again. If it is lost for good, start with --without-majority (StartsWithoutMajority) and say 'recover all' " +
         "to go on with what is left; to begin with an empty store, choose another data directory.");
 
@@ -45,7 +47,7 @@ internal sealed record StoreRoster(
     /// files.</summary>
     public static Exception Occupied(string root, LostNode[] remains) => Refusal(remains,
         $"No store can be opened in {root}, and none was made there, because its folders are not empty. {Causes(remains)} "
-        + "Mend that and start again, or choose another data directory for a new store.");
+        + "Fix that and start again, or choose another data directory for a new store.");
 
     private static string Causes(LostNode[] lost) => string.Join(" ", lost.Select(node => $"{node.Name}: {node.Cause}"));
 

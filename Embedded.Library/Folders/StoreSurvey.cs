@@ -5,9 +5,9 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Embedded;
 
 /// <summary>
-/// Finds out which nodes a store has, and which of them can start, before anything is changed. It opens all folders of
-/// embedded stores and reads what they know of their cluster. A new cluster is formed only if nothing is left of another
-/// embedded one.
+/// Determines which nodes a store has and which of them can start, before anything is changed. It opens every folder
+/// that belongs to an embedded store and reads its formation record. A new cluster is formed only if no data of an
+/// earlier embedded cluster remains.
 /// </summary>
 internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
 {
@@ -73,7 +73,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
     private static bool ConcernsAll(Exception failure, DirectoryContent content) => failure switch
     {
         UnsupportedFileVersionException or OutdatedFileVersionException => true,
-        // A folder with other files fails in the same way, but only that node is lost then.
+        // InUse is also reported for a folder that holds unrelated files, which affects only that node.
         DiskException { Failure: DiskFailure.InUse } => content == DirectoryContent.Store,
         _ => false,
     };
@@ -84,7 +84,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
             .Select(node => folders.Foreign(node, "the data of another cluster, such as one of silos"));
         LostNode[] remains = [.. _lost.Values.Where(node => node.HasRemains), .. foreign];
         if (remains.Length > 0) throw StoreRoster.Occupied(folders.Root, remains);
-        // Such a node was about to join a store that does not exist any more.
+        // A node that is not in the options was about to join a store that no longer exists. Leave it out.
         foreach (OpenedNode other in _opened.Values.Where(node => !options.NodeNames.Contains(node.Name)).ToArray())
             await CloseAsync(other);
         foreach (NodeName node in options.NodeNames.Where(node => !_opened.ContainsKey(node)))
@@ -104,7 +104,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
             if (members.Nodes.Contains(node.Name))
                 _lost[node.Name] = folders.FindOwner(node, members.Latest) ?? folders.Foreign(node, node.Record is null
                     ? "a new, empty store instead of its data"
-                    : "what it had before it was replaced");
+                    : "old data from before the node was replaced");
             await CloseAsync(node);
         }
         var roster = new StoreRoster(folders.Root, members.Latest, members.Nodes, _opened.Values)
@@ -125,7 +125,7 @@ internal sealed class StoreSurvey(EmbeddedOptions options, NodeFolders folders)
             formed.Groups[0].Replicas.Count);
         if (formed.Plan().DifferenceTo(asked) is not { } difference) return;
         throw new FormationException($"The store in {folders.Root} was formed with a different configuration: {difference}. "
-            + "What a store was formed with cannot change: start it without --groups and --split-at. While it runs, 'split' "
+            + "A store's initial groups are fixed: start it without --groups and --split-at. While it runs, 'split' "
             + "and 'groups add' make more groups.");
     }
 

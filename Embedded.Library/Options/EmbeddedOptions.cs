@@ -24,11 +24,15 @@ public sealed record EmbeddedOptions
     /// <summary>The value that <see cref="Nodes"/> was set to; null if it was not set.</summary>
     internal int? AskedNodes { get; init; }
 
-    /// <summary>How many groups a new cluster has. Default null: 4 in a new cluster. An existing store may only be
-    /// started with the number that it was formed with, or null.</summary>
+    /// <summary>
+    /// The number of groups in a new cluster. Default null, which means 4. For an existing store, this must be null or
+    /// the number that the store was formed with.
+    /// </summary>
     public int? Groups { get; init; }
 
-    /// <summary>Where to divide the keys, instead of <see cref="Groups"/>.</summary>
+    /// <summary>
+    /// The keys at which the key space is divided into groups; an alternative to <see cref="Groups"/>.
+    /// </summary>
     public IReadOnlyList<byte[]>? SplitKeys { get; init; }
 
     /// <summary>The zone of each node (see <see cref="StoreNodeOptions.Zone"/>), in the order of the nodes' names,
@@ -74,7 +78,7 @@ public sealed record EmbeddedOptions
 
     public IReadOnlyList<NodeName> NodeNames => [.. Enumerable.Range(1, Nodes).Select(i => new NodeName($"node-{i}"))];
 
-    /// <summary>Returns every problem of these options, in words; empty if there is none.</summary>
+    /// <summary>Returns a message for each invalid setting; empty if the options are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
         var problems = new List<string>();
