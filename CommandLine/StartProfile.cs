@@ -4,10 +4,16 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.CommandLine;
 
-/// <summary>Shortens the start of a published program. The runtime records which methods a run needs, and prepares them
-/// on a second processor in the next run. Generic and async code needs this even if it was compiled ahead.</summary>
-/// <remarks>The runtime trusts its file and writes it in place. So each process gives it a private copy, and the shared
-/// file has a checksum. The file is only a cache: if it cannot be used, the program starts more slowly.</remarks>
+/// <summary>
+/// Reduces the startup time of a published program with multicore JIT. The runtime records which methods a run needs,
+/// and compiles them on a second processor in the next run. Generic and async code benefits even if the program was
+/// precompiled.
+/// </summary>
+/// <remarks>
+/// The runtime does not validate its profile file, and overwrites it in place. Each process therefore gives the runtime
+/// a private copy, and the shared file carries a checksum. The file is only a cache: if it cannot be used, the program
+/// just starts more slowly.
+/// </remarks>
 internal sealed class StartProfile : IDisposable
 {
     private const string Switch = "Orleans.Raft.StartProfile";
@@ -28,7 +34,10 @@ internal sealed class StartProfile : IDisposable
         _own = Path.Combine(_ownFolder, "profile");
     }
 
-    /// <summary>Begins to replay and to record; null if that is switched off or there is no usable cache.</summary>
+    /// <summary>
+    /// Replays the saved profile and starts recording a new one. Returns null if the feature is disabled or the cache
+    /// folder is unusable.
+    /// </summary>
     public static StartProfile? Begin(string program)
     {
         if (!AppContext.TryGetSwitch(Switch, out bool isOn) || !isOn) return null;
@@ -81,8 +90,10 @@ internal sealed class StartProfile : IDisposable
         File.Move(_own, _shared, overwrite: true);
     }
 
-    /// <summary>The private folder exists only during a step. Otherwise the runtime would write its recording at every
-    /// exit, and a killed process would leave the folder behind.</summary>
+    /// <summary>
+    /// Creates the private folder, runs a step, and deletes the folder again. If the folder stayed, the runtime would
+    /// write its recording at every exit, and a killed process would leave the folder behind.
+    /// </summary>
     private bool TryInOwnFolder(Action step)
     {
         try

@@ -8,8 +8,7 @@ namespace Orleans.Raft.CommandLine;
 
 /// <summary>
 /// Runs a program's command line only if all of it is valid. An option that is unknown, empty, given twice or out of
-/// range is an error. <c>@name</c> does not name a file with more arguments, because keys and values may begin with
-/// <c>@</c>.
+/// range is an error. Response files (<c>@name</c>) are disabled, because keys and values may begin with <c>@</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StrictCommandLine
@@ -32,7 +31,7 @@ public static class StrictCommandLine
         for (SymbolResult? at = parsed.CommandResult; at is CommandResult command; at = at.Parent)
             given.AddRange(command.Children.OfType<OptionResult>());
         string[] options = [.. arguments.TakeWhile(argument => argument != "--")];
-        // These messages say more than the parser's own.
+        // Prefer these messages, which are more specific than the parser's.
         string[] problems = [.. given.Select(option => ProblemOf(option, options)).OfType<string>()];
         if (problems.Length == 0) problems = [.. parsed.Errors.Select(Describe).Distinct()];
         problem = problems.Length == 0 ? null : OneLine($"{string.Join(" ", problems)} See --help.");
@@ -126,7 +125,7 @@ public static class StrictCommandLine
         string? next = given.Tokens.Select(token => token.Value)
             .FirstOrDefault(value => value.StartsWith("--", StringComparison.Ordinal));
         if (next is null) return null;
-        // An option of several values also takes the unknown option that follows them.
+        // The parser treats an unknown option that follows a multi-value option as one more value.
         bool hasValue = given.Tokens.Count > 1 && !arguments.Zip(arguments.Skip(1)).Contains((name, next));
         return hasValue ? $"Unrecognized command or argument '{next}'." : $"{name} lacks its value: {next} comes next.";
 
