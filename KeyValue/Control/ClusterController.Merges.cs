@@ -18,7 +18,7 @@ internal sealed partial class ClusterController
     }
 
     /// <summary>Advances one merge at a time, so that no group is frozen while waiting for another merge.</summary>
-    private void AdvanceMerges(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Order>> orders,
+    private void AdvanceMerges(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Decision>> orders,
         HashSet<string> round)
     {
         MergeEntry? running = null;
@@ -41,7 +41,7 @@ internal sealed partial class ClusterController
     /// Takes the steps that a merge is ready for. Their row changes are durable before any of the orders is sent.
     /// </summary>
     private void Advance(MetaRegistry registry, MergeEntry merge, TimeSpan now,
-        SortedDictionary<NodeName, List<Order>> orders, HashSet<string> round)
+        SortedDictionary<NodeName, List<Decision>> orders, HashSet<string> round)
     {
         bool goesOn = true;
         while (goesOn)
@@ -83,13 +83,13 @@ internal sealed partial class ClusterController
         }
     }
 
-    private static (NodeName To, Order Order)? OrderFor(PlannedMerge merge, MergeAction action, in MergeView view) =>
+    private static (NodeName To, Decision Order)? OrderFor(PlannedMerge merge, MergeAction action, in MergeView view) =>
         action switch
         {
-            MergeAction.OrderMerge => (view.SourceLeader!.Value,
-                new MergeOrder(merge.Source, merge.Id, merge.RangeVersion, merge.Target, view.TargetLeader!.Value)),
-            MergeAction.OrderAbandon => (view.TargetLeader!.Value, new AbandonOrder(merge.Target, merge.Id)),
-            MergeAction.OrderThaw => (view.SourceLeader!.Value, new ThawOrder(merge.Source, merge.Id)),
+            MergeAction.OrderFreeze => (view.SourceLeader!.Value,
+                new FreezeDecision(merge.Source, merge.Id, merge.RangeVersion, merge.Target, view.TargetLeader!.Value)),
+            MergeAction.OrderAbandon => (view.TargetLeader!.Value, new AbandonDecision(merge.Target, merge.Id)),
+            MergeAction.OrderThaw => (view.SourceLeader!.Value, new ThawDecision(merge.Source, merge.Id)),
             _ => null,
         };
 
@@ -98,7 +98,7 @@ internal sealed partial class ClusterController
         string what = step.Action switch
         {
             MergeAction.Wait => "waits",
-            MergeAction.OrderMerge => $"{merge.Source} freezes and sends what it has",
+            MergeAction.OrderFreeze => $"{merge.Source} freezes and sends what it has",
             MergeAction.GiveUp => "give it up",
             MergeAction.OrderAbandon => $"{merge.Target} is to say that it does not take {merge.Source}",
             MergeAction.NoteAbandoned => $"{merge.Target} does not take {merge.Source}",

@@ -15,6 +15,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private const int ListeningIntervals = 3;
     private const int RowsPerWrite = 1000;
     private const int KeptDecisions = 50;
+    private const string AskedReason = "an administrator asked for it";
 
     private readonly Lock _lock = new();
     private readonly RunSchedule _runs = new(options.DecisionInterval);
@@ -219,7 +220,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 
     private async Task DecideAsync()
     {
-        var orders = new SortedDictionary<NodeName, List<Order>>();
+        var orders = new SortedDictionary<NodeName, List<Decision>>();
         Term controller;
         lock (_lock)
         {
@@ -231,7 +232,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         // Write first, so that a later controller knows of every order.
         if (!await WriteAsync(controller)) return;
         lock (_lock) TellLevel(orders);
-        foreach ((NodeName to, List<Order> toDo) in orders)
+        foreach ((NodeName to, List<Decision> toDo) in orders)
         {
             Orders? message;
             lock (_lock) message = ActiveRegistry() is { } registry ? OrdersFor(registry, to, toDo) : null;
@@ -239,7 +240,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         }
     }
 
-    private void Decide(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Order>> orders)
+    private void Decide(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Decision>> orders)
     {
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
@@ -261,22 +262,24 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (decision is RemoveReplicaDecision { GaveUpOn: { } slow }) registry.GiveUp(decision.Group, slow);
             if (decision is AddLearnerDecision { InsteadOf: var from } add && group.Move is null)
                 registry.SetMove(decision.Group, new PlannedMove(from, add.Node, IsAsked: false, add.Reason));
-            if (registry.LeaderOf(group, now) is { } leader && ToOrder(registry, decision, now) is { } order)
-                Add(orders, leader, order);
+            if (decision is not EndMoveDecision && registry.LeaderOf(group, now) is { } leader)
+                Add(orders, leader, decision is SplitDecision planned ? WithChild(registry, planned, now) : decision);
         }
         foreach ((GroupId id, byte[]? key) in _askedSplits.OrderBy(split => split.Key))
         {
             if (!registry.Groups.TryGetValue(id, out GroupEntry? group)) continue;
             if (registry.MergeOf(id) is not null || registry.LeaderOf(group, now) is not { } leader) continue;
-            Note($"{id}: split, because an administrator asked for it", round);
-            Add(orders, leader, Split(registry, id, group.Descriptor.RangeVersion, key, now));
+            Note($"{id}: split, because {AskedReason}", round);
+            var asked = new SplitDecision(id, group.Descriptor.RangeVersion, key, AskedReason);
+            Add(orders, leader, WithChild(registry, asked, now));
         }
         foreach ((GroupId id, NodeName to) in _askedTransfers.OrderBy(transfer => transfer.Key))
         {
             if (!registry.Groups.TryGetValue(id, out GroupEntry? group)) continue;
             if (registry.LeaderOf(group, now) is not { } leader || leader == to) continue;
-            Note($"{id}: let the replica on {to} lead, because an administrator asked for it", round);
-            Add(orders, leader, new TransferOrder(id, to));
+            var asked = new TransferDecision(id, to, AskedReason);
+            Note(asked.ToString(), round);
+            Add(orders, leader, asked);
         }
         // If these orders are lost, the administrator's next retry requests them again.
         _askedSplits.Clear();
@@ -284,28 +287,17 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         _lastRound = round;
     }
 
-    private static SplitOrder Split(
-        MetaRegistry registry, GroupId group, ulong rangeVersion, byte[]? key, TimeSpan now)
+    /// <summary>Reserves the id of the group that a split creates.</summary>
+    private static SplitDecision WithChild(MetaRegistry registry, SplitDecision split, TimeSpan now)
     {
         GroupId child = registry.TakeGroupId();
-        registry.NoteSplit(group, child, now);
-        return new SplitOrder(group, rangeVersion, key, child);
+        registry.NoteSplit(split.Group, child, now);
+        return split with { Child = child };
     }
 
-    private static Order? ToOrder(MetaRegistry registry, Decision decision, TimeSpan now) => decision switch
+    private static void Add(SortedDictionary<NodeName, List<Decision>> orders, NodeName to, Decision order)
     {
-        AddLearnerDecision add => new AddLearnerOrder(add.Group, add.ConfigVersion, add.Node),
-        PromoteDecision promote =>
-            new PromoteOrder(promote.Group, promote.ConfigVersion, promote.Learner, promote.Removed),
-        RemoveReplicaDecision remove => new RemoveReplicaOrder(remove.Group, remove.ConfigVersion, remove.Replica),
-        TransferDecision transfer => new TransferOrder(transfer.Group, transfer.To),
-        SplitDecision split => Split(registry, split.Group, split.RangeVersion, split.Key, now),
-        _ => null,
-    };
-
-    private static void Add(SortedDictionary<NodeName, List<Order>> orders, NodeName to, Order order)
-    {
-        if (!orders.TryGetValue(to, out List<Order>? list)) orders[to] = list = [];
+        if (!orders.TryGetValue(to, out List<Decision>? list)) orders[to] = list = [];
         list.Add(order);
     }
 
@@ -359,7 +351,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     /// <summary>
     /// Announces a new feature level to all nodes as soon as it is durable, because clients are waiting for it.
     /// </summary>
-    private void TellLevel(SortedDictionary<NodeName, List<Order>> orders)
+    private void TellLevel(SortedDictionary<NodeName, List<Decision>> orders)
     {
         if (ActiveRegistry() is not { } registry || registry.LevelToTell(node.Now) is var level && level == _toldLevel)
             return;
@@ -368,7 +360,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         foreach (NodeName name in registry.Nodes.Keys) orders.TryAdd(name, []);
     }
 
-    private Orders OrdersFor(MetaRegistry registry, NodeName to, IReadOnlyList<Order> toDo)
+    private Orders OrdersFor(MetaRegistry registry, NodeName to, IReadOnlyList<Decision> toDo)
     {
         NodeEntry entry = registry.Nodes[to];
         ulong since = entry.Map.Controller == registry.Controller ? entry.Map.Number : 0;

@@ -42,7 +42,7 @@ internal static partial class ControlFrame
         Transfer = 4,
         Split = 5,
         Retire = 6,
-        Merge = 7,
+        Freeze = 7,
         Abandon = 8,
         Thaw = 9,
     }
@@ -103,7 +103,7 @@ internal static partial class ControlFrame
             _ when version == VersionWithLevel => null,
             Kind.Report => ReadReport(ref reader),
             Kind.Redirect => ReadRedirect(ref reader),
-            Kind.Dismissal => TryReadToDo(ref reader, out List<Order> toDo) ? new Dismissal(toDo) : null,
+            Kind.Dismissal => TryReadToDo(ref reader, out List<Decision> toDo) ? new Dismissal(toDo) : null,
             Kind.MergePart => ReadMergePart(ref reader),
             Kind.MergeReply => ReadMergeReply(ref reader),
             Kind.StepsCall => ReadStepsCall(ref reader),
@@ -196,10 +196,10 @@ internal static partial class ControlFrame
         Write(buffer, dismissal.ToDo);
     }
 
-    private static void Write(ByteBuffer buffer, IReadOnlyList<Order> toDo)
+    private static void Write(ByteBuffer buffer, IReadOnlyList<Decision> toDo)
     {
         buffer.Varint((ulong)toDo.Count);
-        foreach (Order order in toDo) Write(buffer, order);
+        foreach (Decision order in toDo) Write(buffer, order);
     }
 
     private static void Write(ByteBuffer buffer, Redirect redirect)
@@ -210,57 +210,57 @@ internal static partial class ControlFrame
         buffer.Block(redirect.Meta.Encode());
     }
 
-    private static OrderKind KindOf(Order order) => order switch
+    private static OrderKind KindOf(Decision order) => order switch
     {
-        AddLearnerOrder => OrderKind.AddLearner,
-        PromoteOrder => OrderKind.Promote,
-        RemoveReplicaOrder => OrderKind.RemoveReplica,
-        TransferOrder => OrderKind.Transfer,
-        SplitOrder => OrderKind.Split,
-        RetireOrder => OrderKind.Retire,
-        MergeOrder => OrderKind.Merge,
-        AbandonOrder => OrderKind.Abandon,
-        ThawOrder => OrderKind.Thaw,
+        AddLearnerDecision => OrderKind.AddLearner,
+        PromoteDecision => OrderKind.Promote,
+        RemoveReplicaDecision => OrderKind.RemoveReplica,
+        TransferDecision => OrderKind.Transfer,
+        SplitDecision => OrderKind.Split,
+        RetireDecision => OrderKind.Retire,
+        FreezeDecision => OrderKind.Freeze,
+        AbandonDecision => OrderKind.Abandon,
+        ThawDecision => OrderKind.Thaw,
         _ => throw new InvalidOperationException($"{order.GetType().Name} has no encoding."),
     };
 
-    private static void Write(ByteBuffer buffer, Order order)
+    private static void Write(ByteBuffer buffer, Decision order)
     {
         buffer.Byte((byte)KindOf(order));
         buffer.Varint(order.Group.Value);
         switch (order)
         {
-            case AddLearnerOrder add:
+            case AddLearnerDecision add:
                 buffer.Varint(add.ConfigVersion);
                 buffer.Name(add.Node);
                 break;
-            case PromoteOrder promote:
+            case PromoteDecision promote:
                 buffer.Varint(promote.ConfigVersion);
                 buffer.Varint(promote.Learner.Value);
                 buffer.Varint(promote.Removed.Value);
                 break;
-            case RemoveReplicaOrder remove:
+            case RemoveReplicaDecision remove:
                 buffer.Varint(remove.ConfigVersion);
                 buffer.Varint(remove.Replica.Value);
                 break;
-            case TransferOrder transfer: buffer.Name(transfer.To); break;
-            case SplitOrder split:
+            case TransferDecision transfer: buffer.Name(transfer.To); break;
+            case SplitDecision split:
                 buffer.Varint(split.RangeVersion);
                 WriteOptional(buffer, split.Key);
                 buffer.Varint(split.Child.Value);
                 break;
-            case RetireOrder retire:
+            case RetireDecision retire:
                 buffer.Varint(retire.Replica.Value);
                 buffer.Varint(retire.ConfigVersion);
                 break;
-            case MergeOrder merge:
-                buffer.Varint(merge.Merge.Value);
-                buffer.Varint(merge.RangeVersion);
-                buffer.Varint(merge.Target.Value);
-                buffer.Name(merge.TargetNode);
+            case FreezeDecision freeze:
+                buffer.Varint(freeze.Merge.Value);
+                buffer.Varint(freeze.RangeVersion);
+                buffer.Varint(freeze.Target.Value);
+                buffer.Name(freeze.TargetNode);
                 break;
-            case AbandonOrder abandon: buffer.Varint(abandon.Merge.Value); break;
-            case ThawOrder thaw: buffer.Varint(thaw.Merge.Value); break;
+            case AbandonDecision abandon: buffer.Varint(abandon.Merge.Value); break;
+            case ThawDecision thaw: buffer.Varint(thaw.Merge.Value); break;
         }
     }
 
@@ -353,7 +353,7 @@ internal static partial class ControlFrame
             if (!reader.TryDescriptor(out GroupDescriptor? group)) return null;
             groups.Add(group);
         }
-        if (!TryReadToDo(ref reader, out List<Order> toDo) || ReadMerged(ref reader) is not { } merged
+        if (!TryReadToDo(ref reader, out List<Decision> toDo) || ReadMerged(ref reader) is not { } merged
             || !reader.TryGroup(out GroupId next)) return null;
         ulong above = 0;
         if (hasLevel && (!reader.TryVarint(out above) || above > int.MaxValue)) return null;
@@ -365,7 +365,7 @@ internal static partial class ControlFrame
         };
     }
 
-    private static bool TryReadToDo(ref ByteReader reader, out List<Order> toDo)
+    private static bool TryReadToDo(ref ByteReader reader, out List<Decision> toDo)
     {
         toDo = [];
         if (!reader.TryCount(out int count)) return false;
@@ -389,39 +389,42 @@ internal static partial class ControlFrame
         return reader.TryDescriptor(out GroupDescriptor? meta) ? new Redirect(leader, meta) : null;
     }
 
-    private static Order? ReadOrder(ref ByteReader reader)
+    private static Decision? ReadOrder(ref ByteReader reader)
     {
         if (!reader.TryByte(out byte kind) || !reader.TryGroup(out GroupId group)) return null;
         if ((OrderKind)kind == OrderKind.Transfer)
-            return reader.TryName(out NodeName to) ? new TransferOrder(group, to) : null;
+            return reader.TryName(out NodeName to) ? new TransferDecision(group, to, Decision.OrderedReason) : null;
         if (!reader.TryVarint(out ulong first)) return null;
         switch ((OrderKind)kind)
         {
             case OrderKind.AddLearner:
-                return reader.TryName(out NodeName node) ? new AddLearnerOrder(group, first, node) : null;
+                return reader.TryName(out NodeName node)
+                    ? new AddLearnerDecision(group, first, node, InsteadOf: null, Decision.OrderedReason)
+                    : null;
             case OrderKind.Promote:
                 return reader.TryVarint(out ulong learner) && reader.TryVarint(out ulong removed)
-                    ? new PromoteOrder(group, first, new ReplicaId(learner), new ReplicaId(removed))
+                    ? new PromoteDecision(
+                        group, first, new ReplicaId(learner), new ReplicaId(removed), Decision.OrderedReason)
                     : null;
             case OrderKind.RemoveReplica:
                 return reader.TryVarint(out ulong leaving)
-                    ? new RemoveReplicaOrder(group, first, new ReplicaId(leaving))
+                    ? new RemoveReplicaDecision(group, first, new ReplicaId(leaving), Decision.OrderedReason)
                     : null;
             case OrderKind.Split:
                 return TryReadOptional(ref reader, out byte[]? key) && reader.TryGroup(out GroupId child)
-                    ? new SplitOrder(group, first, key, child)
+                    ? new SplitDecision(group, first, key, Decision.OrderedReason) { Child = child }
                     : null;
             case OrderKind.Retire:
                 return reader.TryVarint(out ulong version)
-                    ? new RetireOrder(group, new ReplicaId(first), version)
+                    ? new RetireDecision(group, new ReplicaId(first), version)
                     : null;
-            case OrderKind.Merge:
+            case OrderKind.Freeze:
                 return reader.TryVarint(out ulong rangeVersion) && reader.TryGroup(out GroupId target)
                     && reader.TryName(out NodeName targetNode)
-                    ? new MergeOrder(group, new MergeId(first), rangeVersion, target, targetNode)
+                    ? new FreezeDecision(group, new MergeId(first), rangeVersion, target, targetNode)
                     : null;
-            case OrderKind.Abandon: return new AbandonOrder(group, new MergeId(first));
-            case OrderKind.Thaw: return new ThawOrder(group, new MergeId(first));
+            case OrderKind.Abandon: return new AbandonDecision(group, new MergeId(first));
+            case OrderKind.Thaw: return new ThawDecision(group, new MergeId(first));
             default: return null;
         }
     }

@@ -49,8 +49,10 @@ internal readonly record struct MapRevision(Term Controller, ulong Number);
 /// <param name="Since">The message holds the map's changes after this revision; 0 means the whole map.</param>
 /// <param name="Revision">The map's revision after these changes.</param>
 /// <param name="Groups">The changed groups, which may include the meta group.</param>
+/// <param name="ToDo">The orders: the decisions that the node is to carry out.</param>
 internal sealed record Orders(Term Controller, ulong Boot, ulong Number, ulong Since, ulong Revision,
-    IReadOnlyList<NodeRow> Nodes, IReadOnlyList<GroupDescriptor> Groups, IReadOnlyList<Order> ToDo) : ControlMessage
+    IReadOnlyList<NodeRow> Nodes, IReadOnlyList<GroupDescriptor> Groups, IReadOnlyList<Decision> ToDo)
+    : ControlMessage
 {
     /// <summary>Groups that were removed from the cluster map because they were merged into others.</summary>
     public IReadOnlyList<MergedGroup> Merged { get; init; } = [];
@@ -75,43 +77,7 @@ internal sealed record Redirect(NodeName? Leader, GroupDescriptor Meta) : Contro
 /// send it.
 /// </summary>
 /// <param name="ToDo">Orders to delete the node's replicas.</param>
-internal sealed record Dismissal(IReadOnlyList<Order> ToDo) : ControlMessage;
-
-/// <summary>
-/// An instruction from the controller to the node that hosts a group's leader or another of its replicas. The node
-/// ignores it if the group has changed so that it no longer applies. Unlike a placement <see cref="Decision"/>, an
-/// order is sent over the network and carries no reason.
-/// </summary>
-internal abstract record Order(GroupId Group);
-
-internal sealed record AddLearnerOrder(GroupId Group, ulong ConfigVersion, NodeName Node) : Order(Group);
-
-/// <param name="Removed">The replica to remove, or none.</param>
-internal sealed record PromoteOrder(GroupId Group, ulong ConfigVersion, ReplicaId Learner, ReplicaId Removed)
-    : Order(Group);
-
-internal sealed record RemoveReplicaOrder(GroupId Group, ulong ConfigVersion, ReplicaId Replica) : Order(Group);
-
-internal sealed record TransferOrder(GroupId Group, NodeName To) : Order(Group);
-
-/// <param name="Key">The split key, or null to split the group into halves of equal size.</param>
-internal sealed record SplitOrder(GroupId Group, ulong RangeVersion, byte[]? Key, GroupId Child) : Order(Group);
-
-/// <summary>Tells a node to delete a replica that its group has removed.</summary>
-/// <param name="ConfigVersion">The version of the configuration that leaves the replica out.</param>
-internal sealed record RetireOrder(GroupId Group, ReplicaId Replica, ulong ConfigVersion) : Order(Group);
-
-/// <summary>Tells the leader of a merge's source to freeze its group and send the content to the target.</summary>
-/// <param name="TargetNode">The node that leads the target.</param>
-/// <param name="RangeVersion">The source's range version.</param>
-internal sealed record MergeOrder(GroupId Group, MergeId Merge, ulong RangeVersion, GroupId Target, NodeName TargetNode)
-    : Order(Group);
-
-/// <summary>Tells the target's leader to abandon a merge, unless it has already taken over the source.</summary>
-internal sealed record AbandonOrder(GroupId Group, MergeId Merge) : Order(Group);
-
-/// <summary>Tells the source's leader to resume service, because the merge was abandoned.</summary>
-internal sealed record ThawOrder(GroupId Group, MergeId Merge) : Order(Group);
+internal sealed record Dismissal(IReadOnlyList<Decision> ToDo) : ControlMessage;
 
 /// <summary>
 /// A chunk of a frozen source's content, sent from its leader's node to the node of the target's leader.

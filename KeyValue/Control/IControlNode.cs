@@ -63,7 +63,7 @@ internal interface IControlNode
     IReadOnlyList<FormationNode> Joining();
 
     /// <summary>Carries out an order if it still applies, and describes the outcome.</summary>
-    Task<string> ObeyAsync(Order order);
+    Task<string> ObeyAsync(Decision order);
 
     /// <summary>Records that this node was removed from the cluster and that no group needs it any more.</summary>
     void NoteDismissed(NodeName from);

@@ -17,7 +17,7 @@ internal interface IMergeNode
     /// <summary>
     /// Freezes the group if this node leads it, and encodes its content. Every leader produces the same bytes.
     /// </summary>
-    Task<MergeCut> CutAsync(MergeOrder order);
+    Task<MergeCut> CutAsync(FreezeDecision order);
 
     /// <summary>Sends a message without retrying; it may be lost.</summary>
     void Send(NodeName to, ControlMessage message);
@@ -69,7 +69,7 @@ internal sealed class MergeCourier(IMergeNode node)
     }
 
     /// <summary>Starts or continues a merge, and describes the outcome.</summary>
-    public async Task<string> ObeyAsync(MergeOrder order)
+    public async Task<string> ObeyAsync(FreezeDecision order)
     {
         lock (_lock)
         {
@@ -124,7 +124,7 @@ internal sealed class MergeCourier(IMergeNode node)
         }
     }
 
-    private string GoOn(Shipment shipment, MergeOrder order)
+    private string GoOn(Shipment shipment, FreezeDecision order)
     {
         shipment.TargetNode = order.TargetNode;
         shipment.OrderedAt = node.Now;
@@ -141,7 +141,7 @@ internal sealed class MergeCourier(IMergeNode node)
             node.Send(shipment.TargetNode, new MergePart(shipment.Target, chunk));
     }
 
-    private sealed class Shipment(MergeOrder order, MergeContent content)
+    private sealed class Shipment(FreezeDecision order, MergeContent content)
     {
         public MergeId Merge => order.Merge;
 

@@ -16,7 +16,7 @@ internal enum MergeAction
     Wait,
 
     /// <summary>Order the source's leader to freeze its group and send the content.</summary>
-    OrderMerge,
+    OrderFreeze,
 
     /// <summary>Start abandoning the merge. It may still turn out to have succeeded.</summary>
     GiveUp,
@@ -77,7 +77,7 @@ internal static class MergeProcess
         }
         if (view.SourceLeader is null) return Wait($"{merge.Source} has no leader now");
         if (view.TargetLeader is null) return Wait($"{merge.Target} has no leader now");
-        return new MergeStep(MergeAction.OrderMerge, merge.Reason);
+        return new MergeStep(MergeAction.OrderFreeze, merge.Reason);
     }
 
     private static MergeStep NextAbandoning(PlannedMerge merge, in MergeView view) => view.TargetLeader is null

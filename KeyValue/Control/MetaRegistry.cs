@@ -175,7 +175,7 @@ internal sealed partial class MetaRegistry
 
     /// <summary>Orders to delete replicas that their group has removed, and all replicas of merged groups.</summary>
     /// <param name="node">The node that holds the replicas.</param>
-    public IEnumerable<RetireOrder> Retirements(NodeName node, IReadOnlyList<ReplicaSighting> sightings) =>
+    public IEnumerable<RetireDecision> Retirements(NodeName node, IReadOnlyList<ReplicaSighting> sightings) =>
         KeyValue.Retirements.Among(sightings, node, group => _groups.GetValueOrDefault(group)?.Descriptor,
             Durable.IsMerged);
 

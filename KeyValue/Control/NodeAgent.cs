@@ -155,9 +155,9 @@ internal sealed class NodeAgent
         if (dismissal.ToDo.Count > 0) _node.Start(() => ObeyAsync(dismissal.ToDo));
     }
 
-    private async Task ObeyAsync(IReadOnlyList<Order> orders)
+    private async Task ObeyAsync(IReadOnlyList<Decision> orders)
     {
-        foreach (Order order in orders)
+        foreach (Decision order in orders)
         {
             string result = await _node.ObeyAsync(order);
             ControlLog.Obeyed(_logger, _node.Name, order.ToString(), result);

@@ -11,17 +11,17 @@ internal static class Retirements
     /// </summary>
     /// <param name="known">Finds a group's descriptor; null if it is unknown.</param>
     /// <param name="isMerged">Whether a group is known to have been merged away.</param>
-    public static IEnumerable<RetireOrder> Among(IEnumerable<ReplicaSighting> replicas, NodeName node,
+    public static IEnumerable<RetireDecision> Among(IEnumerable<ReplicaSighting> replicas, NodeName node,
         Func<GroupId, GroupDescriptor?> known, Func<GroupId, bool> isMerged)
     {
         foreach (ReplicaSighting replica in replicas)
         {
             if (isMerged(replica.Group))
-                yield return new RetireOrder(replica.Group, replica.Replica, replica.ConfigVersion);
+                yield return new RetireDecision(replica.Group, replica.Replica, replica.ConfigVersion);
             else if (known(replica.Group) is { } group && group.ConfigVersion > replica.ConfigVersion
                 && group.HasLeft(replica.Replica, node)
                 && group.Replicas.All(r => r.Role is ReplicaRole.Voter or ReplicaRole.Learner))
-                yield return new RetireOrder(replica.Group, replica.Replica, group.ConfigVersion);
+                yield return new RetireDecision(replica.Group, replica.Replica, group.ConfigVersion);
         }
     }
 }

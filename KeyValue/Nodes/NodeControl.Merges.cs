@@ -8,7 +8,7 @@ internal sealed partial class NodeControl
     int IMergeNode.MostChunkBytes =>
         Math.Min(_host.ReplicaOptions.SnapshotChunkBytes, MergeContent.MaxChunkBytes);
 
-    async Task<MergeCut> IMergeNode.CutAsync(MergeOrder order)
+    async Task<MergeCut> IMergeNode.CutAsync(FreezeDecision order)
     {
         if (_host.Find(order.Group) is not { StopReason: null } leader) return default;
         MergeAnswer frozen = await leader.FreezeAsync(order.Merge, order.Target, order.RangeVersion);

@@ -220,9 +220,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
 
     public IReadOnlyList<MergeTrouble> MergeTroubles() => _courier.Troubles;
 
-    public async Task<string> ObeyAsync(Order order)
+    public async Task<string> ObeyAsync(Decision order)
     {
-        if (order is RetireOrder retire)
+        if (order is RetireDecision retire)
         {
             if (_host.FindOwn(retire.Group)?.Id != retire.Replica) return "it is not here";
             // A replica that is not open gets the order again once it is.
@@ -232,29 +232,29 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         }
         if (_host.Find(order.Group) is not { StopReason: null, Report: { } report } leader)
             return "this node does not lead the group";
-        if (order is MergeOrder merge) return await _courier.ObeyAsync(merge);
-        if (order is AbandonOrder abandon) return Describe(await leader.AbandonAsync(abandon.Merge));
-        if (order is ThawOrder thaw) return Describe(await leader.ThawAsync(thaw.Merge));
+        if (order is FreezeDecision freeze) return await _courier.ObeyAsync(freeze);
+        if (order is AbandonDecision abandon) return Describe(await leader.AbandonAsync(abandon.Merge));
+        if (order is ThawDecision thaw) return Describe(await leader.ThawAsync(thaw.Merge));
         GroupDescriptor group = report.Descriptor;
         switch (order)
         {
-            case AddLearnerOrder add when add.ConfigVersion == group.ConfigVersion:
+            case AddLearnerDecision add when add.ConfigVersion == group.ConfigVersion:
                 var id = new ReplicaId(group.HighestReplica.Value + 1);
                 return await ChangeAsync(leader, new MembershipChange { Add = [new Member(id, add.Node)] });
-            case PromoteOrder promote when promote.ConfigVersion == group.ConfigVersion:
+            case PromoteDecision promote when promote.ConfigVersion == group.ConfigVersion:
                 return await ChangeAsync(leader, new MembershipChange
                 {
                     Promote = [promote.Learner],
                     Remove = promote.Removed.IsNone ? [] : [promote.Removed],
                 });
-            case RemoveReplicaOrder remove when remove.ConfigVersion == group.ConfigVersion:
+            case RemoveReplicaDecision remove when remove.ConfigVersion == group.ConfigVersion:
                 return await ChangeAsync(leader, new MembershipChange { Remove = [remove.Replica] });
-            case SplitOrder split when split.RangeVersion == group.RangeVersion:
+            case SplitDecision split when split.RangeVersion == group.RangeVersion:
                 // Without the explicit type, null would convert to an empty key.
                 ReadOnlyMemory<byte>? key = split.Key is { } given ? given : default(ReadOnlyMemory<byte>?);
                 SplitAnswer answer = await leader.SplitAsync(key, split.Child, split.RangeVersion);
                 return answer.Reason is { } reason ? $"{answer.Status}: {reason}" : answer.Status.ToString();
-            case TransferOrder transfer: return (await leader.TransferLeadershipAsync(transfer.To)).ToString();
+            case TransferDecision transfer: return (await leader.TransferLeadershipAsync(transfer.To)).ToString();
             default: return $"the order does not match the version of {group}";
         }
     }
@@ -338,7 +338,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     public void TakeFromRemoved(NodeRow removed, ControlMessage message)
     {
         if (message is not NodeReport report) return;
-        RetireOrder[] toDo;
+        RetireDecision[] toDo;
         lock (_lock)
         {
             toDo =

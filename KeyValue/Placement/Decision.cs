@@ -4,13 +4,16 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A change that placement wants. The controller records it and, if a leader must act, sends that leader an order. A
-/// decision that names a version of the group applies only to that version.
+/// A change to a group that placement or the controller wants. If a node must act, the controller sends it the
+/// decision as an order. A decision that names a version of the group applies only to that version.
 /// </summary>
 /// <param name="Reason">The reason, as shown to administrators.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record Decision(GroupId Group, string Reason)
 {
+    /// <summary>The reason of every decoded decision, because reasons are not sent over the network.</summary>
+    internal const string OrderedReason = "the controller ordered it";
+
     /// <summary>A description of the change, without the reason.</summary>
     public abstract string What { get; }
 
@@ -18,7 +21,9 @@ public abstract record Decision(GroupId Group, string Reason)
 }
 
 /// <summary>Adds a learner: the first step of a move.</summary>
-/// <param name="InsteadOf">The node whose replica is removed once the learner has caught up, or null.</param>
+/// <param name="InsteadOf">
+/// The node whose replica is removed once the learner has caught up, or null. It is not sent over the network.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AddLearnerDecision(
     GroupId Group, ulong ConfigVersion, NodeName Node, NodeName? InsteadOf, string Reason) : Decision(Group, Reason)
@@ -43,7 +48,7 @@ public sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion, R
 {
     /// <summary>
     /// The node of a learner that is removed because it did not catch up in time, which also cancels its move. Null if
-    /// the removal has another reason.
+    /// the removal has another reason. It is not sent over the network.
     /// </summary>
     public NodeName? GaveUpOn { get; init; }
 
@@ -63,7 +68,11 @@ public sealed record TransferDecision(GroupId Group, NodeName To, string Reason)
 public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Key, string Reason)
     : Decision(Group, Reason)
 {
-    public override string What => Key is null ? "split" : $"split at {Convert.ToHexStringLower(Key)}";
+    /// <summary>The new group's id. The controller sets it just before it sends the decision.</summary>
+    internal GroupId Child { get; init; }
+
+    public override string What => (Key is null ? "split" : $"split at {Convert.ToHexStringLower(Key)}")
+        + (Child.Value == 0 ? "" : $" to create {Child}");
 }
 
 /// <summary>Merges a group into a neighbour.</summary>

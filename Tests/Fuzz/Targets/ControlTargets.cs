@@ -99,7 +99,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
             nodes[i] = new NodeRow(AnyNode(random), new StoreId(random.Guid()), random.Text(4), (NodeIntent)random.Below(3));
         var groups = new GroupDescriptor[random.Below(3)];
         for (int i = 0; i < groups.Length; i++) groups[i] = FuzzFormation.Descriptor(random);
-        var toDo = new Order[random.Below(4)];
+        var toDo = new Decision[random.Below(4)];
         for (int i = 0; i < toDo.Length; i++) toDo[i] = AnyOrder(random);
         return new Orders(new Term(random.Number()), random.Number(), random.Number(), random.Number(), random.Number(),
             nodes, groups, toDo)
@@ -109,19 +109,20 @@ internal sealed class ControlFrameTarget : FuzzTarget
         };
     }
 
-    private static Order AnyOrder(FuzzRandom random) => random.Below(9) switch
+    private static Decision AnyOrder(FuzzRandom random) => random.Below(9) switch
     {
-        0 => new AddLearnerOrder(AnyGroup(random), random.Number(), AnyNode(random)),
-        1 => new PromoteOrder(AnyGroup(random), random.Number(), new ReplicaId(random.Number()),
-            new ReplicaId(random.Number())),
-        2 => new RemoveReplicaOrder(AnyGroup(random), random.Number(), new ReplicaId(random.Number())),
-        3 => new TransferOrder(AnyGroup(random), AnyNode(random)),
-        4 => new SplitOrder(AnyGroup(random), random.Number(), random.OneIn(2) ? random.Bytes(9) : null,
-            AnyGroup(random)),
-        5 => new MergeOrder(AnyGroup(random), AnyMerge(random), random.Number(), AnyGroup(random), AnyNode(random)),
-        6 => new AbandonOrder(AnyGroup(random), AnyMerge(random)),
-        7 => new ThawOrder(AnyGroup(random), AnyMerge(random)),
-        _ => new RetireOrder(AnyGroup(random), new ReplicaId(random.Number()), random.Number()),
+        0 => new AddLearnerDecision(AnyGroup(random), random.Number(), AnyNode(random), null, Decision.OrderedReason),
+        1 => new PromoteDecision(AnyGroup(random), random.Number(), new ReplicaId(random.Number()),
+            new ReplicaId(random.Number()), Decision.OrderedReason),
+        2 => new RemoveReplicaDecision(AnyGroup(random), random.Number(), new ReplicaId(random.Number()),
+            Decision.OrderedReason),
+        3 => new TransferDecision(AnyGroup(random), AnyNode(random), Decision.OrderedReason),
+        4 => new SplitDecision(AnyGroup(random), random.Number(), random.OneIn(2) ? random.Bytes(9) : null,
+            Decision.OrderedReason) { Child = AnyGroup(random) },
+        5 => new FreezeDecision(AnyGroup(random), AnyMerge(random), random.Number(), AnyGroup(random), AnyNode(random)),
+        6 => new AbandonDecision(AnyGroup(random), AnyMerge(random)),
+        7 => new ThawDecision(AnyGroup(random), AnyMerge(random)),
+        _ => new RetireDecision(AnyGroup(random), new ReplicaId(random.Number()), random.Number()),
     };
 
     private static MergeId AnyMerge(FuzzRandom random) => new(random.Number());

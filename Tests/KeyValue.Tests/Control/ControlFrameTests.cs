@@ -29,10 +29,11 @@ public sealed class ControlFrameTests
         var orders = (Orders)read!;
         Assert.Equal(((Orders)Messages["orders"]).Nodes, orders.Nodes);
         Assert.Equal(((Orders)Messages["orders"]).Groups, orders.Groups);
-        Assert.Equal(((Orders)Messages["orders"]).ToDo.Where(o => o is not SplitOrder),
-            orders.ToDo.Where(o => o is not SplitOrder));
-        Assert.Equal(["6b", null], orders.ToDo.OfType<SplitOrder>()
+        Assert.Equal(((Orders)Messages["orders"]).ToDo.Where(o => o is not SplitDecision),
+            orders.ToDo.Where(o => o is not SplitDecision));
+        Assert.Equal(["6b", null], orders.ToDo.OfType<SplitDecision>()
             .Select(o => o.Key is null ? null : Convert.ToHexStringLower(o.Key)));
+        Assert.Equal([new GroupId(7), new GroupId(8)], orders.ToDo.OfType<SplitDecision>().Select(o => o.Child));
         ControlFrame.TryDecode(ControlFrame.Encode(Address, Messages["report"]), out _, out read);
         var report = (NodeReport)read!;
         GroupReport group = report.Groups[0];
@@ -229,21 +230,21 @@ public sealed class ControlFrameTests
         {
             MergeTroubles = [new MergeTrouble(new(9), "too large")],
         },
-        ["dismissal"] = new Dismissal([new RetireOrder(new GroupId(3), new ReplicaId(4), 5)]),
+        ["dismissal"] = new Dismissal([new RetireDecision(new GroupId(3), new ReplicaId(4), 5)]),
         ["orders"] = new Orders(new Term(4), 7, 8, 9, 10,
             [new NodeRow(new("node-1"), new StoreId(new Guid(4, 5, 6, new byte[8])), "", NodeIntent.Member)],
             [Group(0), Group(2)],
             [
-                new AddLearnerOrder(new GroupId(1), 2, new("node-4")),
-                new PromoteOrder(new GroupId(2), 3, new ReplicaId(4), new ReplicaId(1)),
-                new RemoveReplicaOrder(new GroupId(3), 4, new ReplicaId(5)),
-                new TransferOrder(new GroupId(4), new("node-2")),
-                new SplitOrder(new GroupId(5), 6, [(byte)'k'], new GroupId(7)),
-                new SplitOrder(new GroupId(6), 6, null, new GroupId(8)),
-                new RetireOrder(new GroupId(7), new ReplicaId(2), 9),
-                new MergeOrder(new GroupId(8), new(11), 12, new GroupId(9), new("node-3")),
-                new AbandonOrder(new GroupId(9), new(11)),
-                new ThawOrder(new GroupId(8), new(11)),
+                new AddLearnerDecision(new GroupId(1), 2, new("node-4"), null, Decision.OrderedReason),
+                new PromoteDecision(new GroupId(2), 3, new ReplicaId(4), new ReplicaId(1), Decision.OrderedReason),
+                new RemoveReplicaDecision(new GroupId(3), 4, new ReplicaId(5), Decision.OrderedReason),
+                new TransferDecision(new GroupId(4), new("node-2"), Decision.OrderedReason),
+                new SplitDecision(new GroupId(5), 6, [(byte)'k'], Decision.OrderedReason) { Child = new GroupId(7) },
+                new SplitDecision(new GroupId(6), 6, null, Decision.OrderedReason) { Child = new GroupId(8) },
+                new RetireDecision(new GroupId(7), new ReplicaId(2), 9),
+                new FreezeDecision(new GroupId(8), new(11), 12, new GroupId(9), new("node-3")),
+                new AbandonDecision(new GroupId(9), new(11)),
+                new ThawDecision(new GroupId(8), new(11)),
             ])
         {
             Merged = [new MergedGroup(new GroupId(8), new GroupId(2))],

@@ -90,7 +90,7 @@ internal sealed class FakeControlNode : IControlNode
 
     public IReadOnlyList<FormationNode> Joining() => Waiting;
 
-    public Task<string> ObeyAsync(Order order) => Task.FromResult("done");
+    public Task<string> ObeyAsync(Decision order) => Task.FromResult("done");
 
     public void NoteDismissed(NodeName from) => IsDismissed = true;
 

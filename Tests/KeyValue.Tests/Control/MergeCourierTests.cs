@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue.Tests.Control;
 /// </summary>
 public sealed class MergeCourierTests : IMergeNode
 {
-    private static readonly MergeOrder Order =
+    private static readonly FreezeDecision Order =
         new(new GroupId(1), new MergeId(7), 3, new GroupId(2), new("node-2"));
 
     private readonly MergeCourier _courier;
@@ -114,7 +114,7 @@ public sealed class MergeCourierTests : IMergeNode
 
     int IMergeNode.MostChunkBytes => MergeContent.MaxChunkBytes;
 
-    Task<MergeCut> IMergeNode.CutAsync(MergeOrder order)
+    Task<MergeCut> IMergeNode.CutAsync(FreezeDecision order)
     {
         _cuts++;
         return _slow?.Task ?? Task.FromResult(_cut);
@@ -122,7 +122,7 @@ public sealed class MergeCourierTests : IMergeNode
 
     void IMergeNode.Send(NodeName to, ControlMessage message) => _sent.Add((to, (MergePart)message));
 
-    private string Obey(MergeOrder? order = null) => _courier.ObeyAsync(order ?? Order).GetAwaiter().GetResult();
+    private string Obey(FreezeDecision? order = null) => _courier.ObeyAsync(order ?? Order).GetAwaiter().GetResult();
 
     private void Reply(MergeReplyStatus status, long next = 0) =>
         _courier.Receive(new MergeReply(new MergeId(7), status, next, ""));

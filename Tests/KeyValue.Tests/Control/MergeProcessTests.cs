@@ -21,9 +21,9 @@ public sealed class MergeProcessTests
     [Fact]
     public void A_running_merge_is_ordered_until_the_target_reports_its_outcome()
     {
-        Require(MergeAction.OrderMerge, "asked", Running, Fine);
-        Require(MergeAction.OrderMerge, "asked", Running, Fine with { Source = null, Target = null });
-        Require(MergeAction.OrderMerge, "asked", Running, Fine with { Source = Nothing with { Frozen = Id } });
+        Require(MergeAction.OrderFreeze, "asked", Running, Fine);
+        Require(MergeAction.OrderFreeze, "asked", Running, Fine with { Source = null, Target = null });
+        Require(MergeAction.OrderFreeze, "asked", Running, Fine with { Source = Nothing with { Frozen = Id } });
         Require(MergeAction.NoteTaken, "g2 has taken g1", Running, Fine with { Target = Taken });
         Require(MergeAction.NoteAbandoned, "given it up", Running, Fine with { Target = GivenUp });
         // A completed takeover takes precedence over any reported problem.

@@ -161,22 +161,24 @@ internal sealed class MergeWorld : IControlNode
     void IControlNode.Send(NodeName to, ControlMessage message)
     {
         if (message is not Orders orders) return;
-        foreach (Order order in orders.ToDo)
+        foreach (Decision order in orders.ToDo)
         {
             Log.Add($"{Now.TotalSeconds:F1} t{_term} {order}");
             _flying.Add(() => Obey(order));
         }
     }
 
-    private void Obey(Order order)
+    private void Obey(Decision order)
     {
         Log.Add($"{Now.TotalSeconds:F1} obeyed: {order}");
         switch (order)
         {
-            case MergeOrder merge when Source.Freeze(merge.Merge): _flying.Add(() => Absorb(merge.Merge, 0)); break;
-            case AbandonOrder abandon: Target.Abandon(abandon.Merge); break;
-            case ThawOrder thaw: Source.Thaw(thaw.Merge); break;
-            case RetireOrder: IsSourceRetired = true; break;
+            case FreezeDecision freeze when Source.Freeze(freeze.Merge):
+                _flying.Add(() => Absorb(freeze.Merge, 0));
+                break;
+            case AbandonDecision abandon: Target.Abandon(abandon.Merge); break;
+            case ThawDecision thaw: Source.Thaw(thaw.Merge); break;
+            case RetireDecision: IsSourceRetired = true; break;
         }
     }
 
@@ -222,7 +224,7 @@ internal sealed class MergeWorld : IControlNode
 
     IReadOnlyList<FormationNode> IControlNode.Joining() => [];
 
-    Task<string> IControlNode.ObeyAsync(Order order) => Task.FromResult("");
+    Task<string> IControlNode.ObeyAsync(Decision order) => Task.FromResult("");
 
     void IControlNode.NoteDismissed(NodeName from)
     {

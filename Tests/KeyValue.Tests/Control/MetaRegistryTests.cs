@@ -162,7 +162,8 @@ public sealed class MetaRegistryTests
             lost with { Group = new GroupId(55) },    // An unknown group.
         ];
         Assert.Empty(_registry.Retirements(Nodes[0], others));
-        Assert.Equal([new RetireOrder(First, new ReplicaId(7), 9)], _registry.Retirements(Nodes[0], [lost, .. others]));
+        Assert.Equal([new RetireDecision(First, new ReplicaId(7), 9)],
+            _registry.Retirements(Nodes[0], [lost, .. others]));
     }
 
     [Fact]
@@ -170,7 +171,7 @@ public sealed class MetaRegistryTests
     {
         Tell(0, Group(1, "", "", 1, 9));
         var undone = new ReplicaSighting(First, new ReplicaId(2), 0);
-        Assert.Equal([new RetireOrder(First, new ReplicaId(2), 9)], _registry.Retirements(Nodes[3], [undone]));
+        Assert.Equal([new RetireDecision(First, new ReplicaId(2), 9)], _registry.Retirements(Nodes[3], [undone]));
         Assert.Empty(_registry.Retirements(Nodes[1], [undone]));
     }
 
@@ -215,7 +216,7 @@ public sealed class MetaRegistryTests
         Assert.Equal(1, _registry.StaleReports);
         Assert.Equal([GroupId.Meta, First], _registry.Groups.Keys);
         Assert.Equal(new GroupId(3), _registry.TakeGroupId());
-        Assert.Equal([new RetireOrder(new GroupId(2), new ReplicaId(9), 0)], _registry.Retirements(Nodes[0], seen));
+        Assert.Equal([new RetireDecision(new GroupId(2), new ReplicaId(9), 0)], _registry.Retirements(Nodes[0], seen));
         Assert.DoesNotContain(_registry.Durable.GroupsSince(0), group => group.Group == new GroupId(2));
 
         MetaRegistry read = Reread(_registry);
