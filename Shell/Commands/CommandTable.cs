@@ -11,8 +11,8 @@ internal static class CommandTable
         new CompareAndSetCommand(), new ScanCommand(), new BatchCommand(), new TransactionCommand(),
         new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(),
         new BackupCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
-        new GroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
-        new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartCommand(),
+        new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
+        new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartNodeCommand(),
         new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(), new HelpCommand(),
         new ExitCommand(),
     ];

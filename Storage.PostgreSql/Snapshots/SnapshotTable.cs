@@ -35,14 +35,14 @@ internal sealed class SnapshotTable(SlotSession session) : SnapshotRegister
     public override ValueTask<ISnapshotWriter> CreateAsync(ReplicaStorage replica, EntryId last)
     {
         var key = new SnapshotKey(session.Incarnation, Interlocked.Increment(ref _writers));
-        return ValueTask.FromResult<ISnapshotWriter>(new SnapshotWriter(this, session, replica, last, key));
+        return ValueTask.FromResult<ISnapshotWriter>(new DatabaseSnapshotWriter(this, session, replica, last, key));
     }
 
     public override ValueTask<ISnapshotReader> OpenAsync(SnapshotFile file)
     {
         Kept held = Hold(file);
         return ValueTask.FromResult<ISnapshotReader>(
-            new SnapshotReader(session, StoredOf(file), () => Release(held)));
+            new DatabaseSnapshotReader(session, StoredOf(file), () => Release(held)));
     }
 
     /// <summary>

@@ -14,11 +14,11 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Batches_that_arrive_while_one_is_in_flight_are_combined()
     {
-        RequestJoiner combiner = NewCombiner();
-        Task<GroupReply> first = Start(combiner, Reads("a"));
+        RequestJoiner joiner = NewJoiner();
+        Task<GroupReply> first = Start(joiner, Reads("a"));
         _scheduler.RunUntilIdle();
         Task<GroupReply>[] later =
-            [Start(combiner, Reads("b", "c")), Start(combiner, Reads("d")), Start(combiner, Reads("e", "f", "g"))];
+            [Start(joiner, Reads("b", "c")), Start(joiner, Reads("d")), Start(joiner, Reads("e", "f", "g"))];
         _scheduler.RunUntilIdle();
         Assert.Equal([1], _target.Counts);
 
@@ -35,11 +35,11 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Requests_of_different_kinds_or_groups_do_not_wait_for_each_other()
     {
-        RequestJoiner combiner = NewCombiner();
-        _ = Start(combiner, Reads("a"));
-        _ = Start(combiner, Reads("a"), RequestKind.StaleRead);
-        _ = Start(combiner, Reads("a"), group: new GroupId(2));
-        _ = Start(combiner, Write("a"), RequestKind.Write);
+        RequestJoiner joiner = NewJoiner();
+        _ = Start(joiner, Reads("a"));
+        _ = Start(joiner, Reads("a"), RequestKind.StaleRead);
+        _ = Start(joiner, Reads("a"), group: new GroupId(2));
+        _ = Start(joiner, Write("a"), RequestKind.Write);
         _scheduler.RunUntilIdle();
         Assert.Equal(4, _target.Counts.Count);
     }
@@ -48,11 +48,11 @@ public sealed class RequestJoinerTests
     public void A_combined_batch_stays_within_its_limit_and_a_large_one_is_sent_alone()
     {
         byte[] small = Reads("k"), large = Reads(new string('x', 1000));
-        RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxJoinedBytes = small.Length * 3 });
-        _ = Start(combiner, small);
+        RequestJoiner joiner = NewJoiner(new RequestJoinerOptions { MaxJoinedBytes = small.Length * 3 });
+        _ = Start(joiner, small);
         _scheduler.RunUntilIdle();
-        _ = Start(combiner, large);
-        for (int i = 0; i < 7; i++) _ = Start(combiner, small);
+        _ = Start(joiner, large);
+        for (int i = 0; i < 7; i++) _ = Start(joiner, small);
         for (int i = 0; i < 5; i++) Complete();
         Assert.Equal([1, 1, 3, 3, 1], _target.Counts);
     }
@@ -60,11 +60,11 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Requests_beyond_the_waiting_limit_are_refused_at_once()
     {
-        RequestJoiner combiner = NewCombiner(new RequestJoinerOptions { MaxWaitingBatches = 2 });
-        _ = Start(combiner, Reads("a"));
+        RequestJoiner joiner = NewJoiner(new RequestJoinerOptions { MaxWaitingBatches = 2 });
+        _ = Start(joiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] waiting = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
-        Task<GroupReply> refused = Start(combiner, Reads("d"));
+        Task<GroupReply>[] waiting = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
+        Task<GroupReply> refused = Start(joiner, Reads("d"));
         _scheduler.RunUntilIdle();
         Assert.Equal(GroupReplyStatus.Busy, ReplyOf(refused).Status);
         Complete();
@@ -76,12 +76,12 @@ public sealed class RequestJoinerTests
     [Fact]
     public void A_malformed_batch_is_refused_alone()
     {
-        RequestJoiner combiner = NewCombiner();
-        _ = Start(combiner, Reads("a"));
+        RequestJoiner joiner = NewJoiner();
+        _ = Start(joiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply> good = Start(combiner, Reads("b"));
-        Task<GroupReply> bad = Start(combiner, [1, 2, 3]);
-        Task<GroupReply> unknownKind = Start(combiner, Reads("b"), (RequestKind)99);
+        Task<GroupReply> good = Start(joiner, Reads("b"));
+        Task<GroupReply> bad = Start(joiner, [1, 2, 3]);
+        Task<GroupReply> unknownKind = Start(joiner, Reads("b"), (RequestKind)99);
         _scheduler.RunUntilIdle();
         Assert.Equal(GroupReplyStatus.Malformed, ReplyOf(bad).Status);
         Assert.Equal(GroupReplyStatus.Malformed, ReplyOf(unknownKind).Status);
@@ -93,10 +93,10 @@ public sealed class RequestJoinerTests
     [Fact]
     public void If_a_combined_batch_is_answered_Busy_its_parts_are_sent_separately()
     {
-        RequestJoiner combiner = NewCombiner();
-        _ = Start(combiner, Reads("a"));
+        RequestJoiner joiner = NewJoiner();
+        _ = Start(joiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] combined = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
+        Task<GroupReply>[] combined = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
         Complete();
         Complete(GroupReply.Of(GroupReplyStatus.Busy));
         Complete(GroupReply.Of(GroupReplyStatus.Busy));
@@ -113,11 +113,11 @@ public sealed class RequestJoinerTests
     [InlineData(GroupReplyStatus.Busy, "the disk hangs")]
     public void A_refusal_reaches_every_caller_of_a_combined_batch(GroupReplyStatus status, string? reason = null)
     {
-        RequestJoiner combiner = NewCombiner();
-        _ = Start(combiner, Write("a"), RequestKind.Write);
+        RequestJoiner joiner = NewJoiner();
+        _ = Start(joiner, Write("a"), RequestKind.Write);
         _scheduler.RunUntilIdle();
         Task<GroupReply>[] combined =
-            [Start(combiner, Write("b"), RequestKind.Write), Start(combiner, Write("c"), RequestKind.Write)];
+            [Start(joiner, Write("b"), RequestKind.Write), Start(joiner, Write("c"), RequestKind.Write)];
         Complete();
         Complete(GroupReply.Of(status, new NodeName("node-2"), reason));
         Assert.All(combined, reply =>
@@ -128,22 +128,22 @@ public sealed class RequestJoinerTests
     [Fact]
     public void Answers_that_do_not_match_the_batch_leave_the_outcome_unknown()
     {
-        RequestJoiner combiner = NewCombiner();
-        _ = Start(combiner, Reads("a"));
+        RequestJoiner joiner = NewJoiner();
+        _ = Start(joiner, Reads("a"));
         _scheduler.RunUntilIdle();
-        Task<GroupReply>[] combined = [Start(combiner, Reads("b")), Start(combiner, Reads("c"))];
+        Task<GroupReply>[] combined = [Start(joiner, Reads("b")), Start(joiner, Reads("c"))];
         Complete();
         Complete(new GroupReply(GroupReplyStatus.Answered, FakeConnection.Answer(Reads("b"))));
         Assert.All(combined, reply => Assert.Equal(GroupReplyStatus.Unknown, ReplyOf(reply).Status));
     }
 
-    private RequestJoiner NewCombiner(RequestJoinerOptions? options = null) =>
+    private RequestJoiner NewJoiner(RequestJoinerOptions? options = null) =>
         new(_target, options ?? new RequestJoinerOptions(), _scheduler);
 
     private Task<GroupReply> Start(
-        RequestJoiner combiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
+        RequestJoiner joiner, byte[] batch, RequestKind kind = RequestKind.LinearizableRead,
         GroupId? group = null) =>
-        _scheduler.Start(() => combiner.ExecuteAsync(group ?? Group, new GroupRequest(kind, batch)));
+        _scheduler.Start(() => joiner.ExecuteAsync(group ?? Group, new GroupRequest(kind, batch)));
 
     private static GroupReply ReplyOf(Task<GroupReply> call)
     {

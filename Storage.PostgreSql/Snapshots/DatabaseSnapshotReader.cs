@@ -4,7 +4,8 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// Reads a snapshot's content from its rows, and verifies the checksum of each row. If the caller reads the whole
 /// snapshot sequentially, the checksum of the entire content is verified too.
 /// </summary>
-internal sealed class SnapshotReader(SlotSession session, StoredSnapshot stored, Action released) : ISnapshotReader
+internal sealed class DatabaseSnapshotReader(SlotSession session, StoredSnapshot stored, Action released)
+    : ISnapshotReader
 {
     private readonly ContentCheck _check = new(stored.File);
     private SnapshotChunkRow? _chunk;

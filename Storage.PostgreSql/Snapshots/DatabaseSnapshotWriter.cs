@@ -6,7 +6,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// Writes one snapshot as fixed-size rows, retrying while the database is unreachable. If the database is full, only
 /// this snapshot fails.
 /// </summary>
-internal sealed class SnapshotWriter(
+internal sealed class DatabaseSnapshotWriter(
     SnapshotTable table, SlotSession session, ReplicaStorage replica, EntryId last, SnapshotKey key) : ISnapshotWriter
 {
     private readonly int _chunkBytes = session.Options.SnapshotChunkBytes;

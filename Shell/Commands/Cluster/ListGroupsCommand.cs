@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-internal sealed class GroupsCommand : ShellCommand
+internal sealed class ListGroupsCommand : ShellCommand
 {
     public override string Name => "groups";
 

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-internal sealed class StartCommand : FaultCommand
+internal sealed class StartNodeCommand : FaultCommand
 {
     public override string Name => "start";
 
