@@ -88,8 +88,8 @@ public static class StrictCommandLine
             string[] words = token.Value.Split(',');
             if (words.Any(string.IsNullOrWhiteSpace)
                 || words.Distinct(StringComparer.Ordinal).Count() < words.Length)
-                result.AddError($"{name} is '{token.Value}'; it must be a list with commas, nothing empty, nothing "
-                    + "twice.");
+                result.AddError($"{name} is '{token.Value}'; it must be a comma-separated list of distinct, "
+                    + "non-empty items.");
             else if (words.FirstOrDefault(word => among?.Contains(word) == false) is { } unknown)
                 result.AddError($"{name}: there is no {unknown}; there are {string.Join(", ", among!)}.");
             return words;

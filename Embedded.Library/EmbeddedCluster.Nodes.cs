@@ -115,7 +115,7 @@ public sealed partial class EmbeddedCluster
         }
         catch (UnavailableException failure)
         {
-            throw new UnavailableException($"{node} is started, and stays so, but nobody could say whether it was "
+            throw new UnavailableException($"{node} was started and keeps running, but it is unknown whether it was "
                 + $"removed meanwhile. {failure.Message} Then add it again.");
         }
         if (wasRemoved) throw Removed(node);

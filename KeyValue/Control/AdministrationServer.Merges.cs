@@ -18,7 +18,7 @@ internal sealed partial class AdministrationServer
         if (registry.MergeOf(leftId) is { } known && known.Row.Concerns(rightId)) return UnderWay(known.Describe());
         // The merge has started and failed since the first request.
         if (request.IsRepeat && registry.FailureOfMerge(leftId, rightId, now) is { } failure)
-            return Refused($"{leftId} and {rightId} go on as they were: {failure}.");
+            return Refused($"{leftId} and {rightId} were not merged: {failure}.");
         if (WhyNotNeighbours(left.Descriptor, right.Descriptor) is { } problem) return Refused(problem);
         if ((Obstacle(left) ?? Obstacle(right)) is { } obstacle) return UnderWay(obstacle);
         foreach (GroupId id in new[] { leftId, rightId })

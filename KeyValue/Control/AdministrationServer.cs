@@ -192,8 +192,8 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
             int places = members.Count(r => staying.Contains(r.Node))
                 + targets.Count(node => !members.Any(r => r.Node == node));
             if (places >= needed) continue;
-            return Refused($"{group.Descriptor.Group} has nowhere to go from {name}: of {needed} replicas {places} "
-                + "would have a place on the remaining live nodes. Add a node first.");
+            return Refused($"{group.Descriptor.Group} has nowhere to go from {name}: the remaining live nodes can "
+                + $"hold {places} of its {needed} replicas. Add a node first.");
         }
         return null;
     }
@@ -211,9 +211,14 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
             ];
             NodeName[] answering = [.. voters.Where(voter => registry.Reports(voter, now))];
             if (2 * answering.Length > voters.Length) continue;
-            return Refused($"{group.Descriptor.Group} has no majority: of {string.Join(", ", voters)} only "
-                + $"{(answering.Length == 0 ? "none" : string.Join(", ", answering))} answers. Removing {name} would "
-                + "lose its data. Start another of these nodes first.");
+            string heard = answering.Length switch
+            {
+                0 => "none of them answers",
+                1 => $"only {answering[0]} answers",
+                _ => $"only {string.Join(", ", answering)} answer",
+            };
+            return Refused($"{group.Descriptor.Group} has no majority: it is on {string.Join(", ", voters)}, "
+                + $"but {heard}. Removing {name} would lose its data. Start another of these nodes first.");
         }
         return null;
     }

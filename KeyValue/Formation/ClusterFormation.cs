@@ -193,7 +193,7 @@ internal sealed class ClusterFormation(
     {
         if (!record.TryGetStore(hello.From, out StoreId expected) && IsJoining(record, hello)) NoteJoining(hello);
         else if (!record.TryGetStore(hello.From, out expected))
-            Refuse(hello.From, $"{hello.From} is not one of cluster {record.Cluster}, which has "
+            Refuse(hello.From, $"{hello.From} is not a member of cluster {record.Cluster}, which has "
                 + $"{string.Join(", ", record.Members.Select(n => n.Name))}.");
         else if (expected != hello.Store) AnswerWithAnotherDisk(record, hello, expected);
         else Send(hello.From, new FormationDecided(self, storage.StoreId, record.Encode()).Encode());

@@ -59,7 +59,7 @@ public sealed record FormationRecord(
     /// <summary>The store id recorded for a node; throws if the node is not a member of this cluster.</summary>
     public StoreId StoreOf(NodeName node) => TryGetStore(node, out StoreId store)
         ? store
-        : throw new FormationException($"Node {node} is not one of cluster {Cluster} "
+        : throw new FormationException($"Node {node} is not a member of cluster {Cluster} "
         + $"({string.Join(", ", Members.Select(n => n.Name))}).");
 
     public bool TryGetStore(NodeName node, out StoreId store)

@@ -17,7 +17,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
         if (rangeVersion is { } expected && expected != replica.State.Descriptor.RangeVersion)
         {
             End(new SplitAnswer(SplitStatus.Refused, askedKey,
-                $"{replica.State.Descriptor} is not of version {expected}."));
+                $"{replica.State.Descriptor} does not have range version {expected}."));
             return;
         }
         byte[]? key = askedKey ?? replica.State.MiddleKey();
@@ -46,7 +46,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
             return $"{group} is about to take {incoming.Source.Group} over.";
         if (key is null) return $"{group} has no key at which it could be split.";
         if (key.AsSpan().SequenceEqual(now.Start)) return $"The key is where {group} begins already.";
-        if (!replica.State.CanSplitAt(key)) return $"The key is not one of {now}.";
+        if (!replica.State.CanSplitAt(key)) return $"The key is not inside the range of {now}.";
         if (key.Length > replica.State.Limits.MaxKeyBytes) return "The key is larger than keys may be.";
         return null;
     }

@@ -47,7 +47,7 @@ public sealed partial class GroupState
         if (WhyTooLate(merge) is { } why) return why;
         if (Merges.Frozen is { } frozen) return $"{group} waits for {frozen.Target} to take it over in {frozen.Merge}.";
         if (Merges.Incoming is { } incoming) return $"{group} takes over {incoming.Source.Group} in {incoming.Merge}.";
-        if (Descriptor.RangeVersion != rangeVersion) return $"{Descriptor} is not of version {rangeVersion}.";
+        if (Descriptor.RangeVersion != rangeVersion) return $"{Descriptor} does not have range version {rangeVersion}.";
         return MergeContentBytes() is var bytes and > MergeContent.MaxBytes
             ? $"{group} would take {bytes} bytes; at most {MergeContent.MaxBytes} can be merged."
             : null;
@@ -64,7 +64,7 @@ public sealed partial class GroupState
         if (Merges.Incoming is not { } incoming)
         {
             if (!IsNeighbour(chunk.Source)) return $"{chunk.Source} is not a neighbour of {Descriptor}.";
-            return chunk.OffsetBytes == 0 ? null : $"{group} has nothing of {chunk.Merge} yet.";
+            return chunk.OffsetBytes == 0 ? null : $"{group} has received no data for {chunk.Merge} yet.";
         }
         if (incoming.Merge != chunk.Merge) return $"{group} takes over {incoming.Source.Group} in {incoming.Merge}.";
         bool isSame = incoming.Source == chunk.Source && incoming.TotalBytes == chunk.TotalBytes
@@ -86,7 +86,7 @@ public sealed partial class GroupState
     {
         if (WhyTooLate(merge) is { } why) return why;
         if (Merges.Incoming is not { } incoming || incoming.Merge != merge)
-            return $"{Descriptor.Group} has nothing of {merge} yet.";
+            return $"{Descriptor.Group} has received no data for {merge} yet.";
         if (!incoming.IsComplete)
             return $"{Descriptor.Group} has {incoming.NextOffsetBytes} of {incoming.TotalBytes} bytes of {merge}.";
         return IsNeighbour(incoming.Source) ? null : $"{incoming.Source} is not a neighbour of {Descriptor}.";

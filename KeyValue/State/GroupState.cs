@@ -156,7 +156,7 @@ public sealed partial class GroupState
     private void ApplyConfiguration(in LogEntry entry)
     {
         bool decoded = Configuration.TryDecode(entry.Payload.Span, out Configuration configuration);
-        Invariant.Require(decoded, $"{Descriptor.Group}: {entry} is no configuration.");
+        Invariant.Require(decoded, $"{Descriptor.Group}: {entry} is not a configuration.");
         Change(Descriptor.With(configuration));
     }
 

@@ -181,10 +181,10 @@ public sealed class Configuration : IEquatable<Configuration>
         }
 
         foreach (ReplicaId promoted in change.Promote)
-            if (!IsLearner(promoted)) return $"{promoted} is no learner, so it cannot be promoted; add it first.";
+            if (!IsLearner(promoted)) return $"{promoted} is not a learner, so it cannot be promoted; add it first.";
         foreach (ReplicaId removed in change.Remove)
         {
-            if (!TryFind(removed, out _)) return $"{removed} is no member.";
+            if (!TryFind(removed, out _)) return $"{removed} is not a member.";
             if (change.Promote.Contains(removed)) return $"{removed} cannot be promoted and removed at once.";
         }
 

@@ -73,6 +73,6 @@ internal sealed record HostAddress(string Host, int Port)
 
     private static HostAddress[] ParseList(string list, string kind, int port) =>
         [.. list.Split(',', StringSplitOptions.TrimEntries).Select(text => Parse(text, port)
-            ?? throw new ArgumentException($"'{text}' is no {kind}; write a host, or a host and a port, such as "
+            ?? throw new ArgumentException($"'{text}' is not a {kind}; write a host, or a host and a port, such as "
                 + $"silo-1.example, 10.0.0.1:{port} or [2001:db8::1]:{port}."))];
 }

@@ -49,6 +49,6 @@ public abstract class OrleansRaftTlsOptions
     /// </summary>
     private protected static string? ReadText(IConfigurationSection section, string key) =>
         section.GetSection(key).GetChildren().Any()
-            ? throw new SecuritySettingException(key, "must be one text, not a list")
+            ? throw new SecuritySettingException(key, "must be a single value, not a list")
             : section[key];
 }

@@ -26,7 +26,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         endpoints.SiloPort = options.SiloPort ?? endpoints.SiloPort;
         endpoints.GatewayPort = options.GatewayPort ?? endpoints.GatewayPort;
         if (endpoints.GatewayPort == endpoints.SiloPort)
-            throw OrleansRaftSiloOptions.Refuse("GatewayPort", endpoints.GatewayPort, "another port than SiloPort");
+            throw OrleansRaftSiloOptions.Refuse("GatewayPort", endpoints.GatewayPort, "a port other than SiloPort");
         if (options.Address is { } address)
         {
             endpoints.AdvertisedIPAddress = _machine.ChooseAddress(resolve(address))
@@ -56,7 +56,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         if (port == 0 || (seeds.Length > 0 && here.Length == 0 && SeedNames.Find(directory) is null))
             return (seeds, null);
         if (port == endpoints.SiloPort || port == endpoints.GatewayPort)
-            throw OrleansRaftSiloOptions.Refuse("SeedPort", port, "another port than SiloPort and GatewayPort; the "
+            throw OrleansRaftSiloOptions.Refuse("SeedPort", port, "a port other than SiloPort and GatewayPort; the "
                 + $"ports in Seeds are the seeds' own, {HostAddress.SeedPort} by default");
         // Connect to this seed by its local address. Its listed name may not resolve yet, or may resolve to a different
         // address of this machine.

@@ -181,5 +181,5 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
 /// <summary>Thrown when a running silo already has the name of the starting silo.</summary>
 internal sealed class SiloNameTakenException(MembershipEntry holder) : OrleansException(
-    $"a silo named {holder.SiloName} runs already, at {holder.SiloAddress.Endpoint} on host {holder.HostName}. Two silos "
-    + "cannot share a name: stop the other silo, or rename this one.");
+    $"a silo named {holder.SiloName} is already running at {holder.SiloAddress.Endpoint} on host {holder.HostName}. "
+    + "Two silos cannot share a name: stop the other silo, or rename this one.");

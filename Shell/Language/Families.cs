@@ -33,5 +33,5 @@ internal static class Families
 
     public static ColumnFamily Parse(Word word) => TryParse(word.Bytes.Span, out ColumnFamily family)
         ? family
-        : throw new ShellException("UnknownFamily", $"{word.Quoted} is no column family; use {Names}");
+        : throw new ShellException("UnknownFamily", $"{word.Quoted} is not a column family; use {Names}");
 }

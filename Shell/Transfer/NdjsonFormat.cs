@@ -103,7 +103,8 @@ internal sealed class NdjsonFormat : ITransferFormat
         ReadOnlyMemory<byte> name = ReadText(ref reader);
         return Families.TryParse(name.Span, out ColumnFamily family)
             ? family
-            : throw new BadLineException($"'{ByteText.Escape(name.Span)}' is no column family; use {Families.Names}");
+            : throw new BadLineException(
+                $"'{ByteText.Escape(name.Span)}' is not a column family; use {Families.Names}");
     }
 
     private static void WriteBytes(Utf8JsonWriter writer, string name, string base64Name, ReadOnlySpan<byte> bytes)

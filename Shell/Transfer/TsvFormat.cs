@@ -48,7 +48,7 @@ internal sealed class TsvFormat : ITransferFormat
             // A spreadsheet may end each line with a tab.
             if (!name.IsEmpty && !Families.TryParse(name, out family))
             {
-                throw new BadLineException($"'{ByteText.Escape(name)}' is no column family; use {Families.Names}");
+                throw new BadLineException($"'{ByteText.Escape(name)}' is not a column family; use {Families.Names}");
             }
             value = value[..secondTab];
         }

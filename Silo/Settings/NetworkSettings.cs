@@ -32,9 +32,9 @@ internal sealed record NetworkSettings
             or UriHostNameType.Basic), "an IP address or a host name");
         reader.Check("HealthPort", settings.HealthPort is not { } health
             || (health != settings.SiloPort && health != settings.GatewayPort),
-            "another port than SiloPort (--silo-port) and GatewayPort (--gateway-port)");
+            "a port other than SiloPort (--silo-port) and GatewayPort (--gateway-port)");
         reader.Check("GatewayPort", settings.GatewayPort != settings.SiloPort,
-            "another port than SiloPort (--silo-port)");
+            "a port other than SiloPort (--silo-port)");
         return settings;
     }
 }

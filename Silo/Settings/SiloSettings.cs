@@ -144,7 +144,7 @@ internal sealed record SiloSettings
         bool isOneOfThem = formation.Nodes.Any(node => node.Value == name);
         if (slots is not null) reader.Check("Name", name.Length > 0, "the silo's name");
         else if (formation.Joins) reader.Check("Name", name.Length > 0 && !isOneOfThem,
-            $"another name than those of --nodes ({others}), as this silo joins them (--join)");
+            $"a name other than those of --nodes ({others}), as this silo joins them (--join)");
         else reader.Check("Name", isOneOfThem,
             $"one of the silos' names ({others}), or this silo joins them (--join)");
         return new NodeName(name);

@@ -57,7 +57,7 @@ public sealed class JoiningNodeTests : IAsyncLifetime
         });
         UnavailableException failure =
             await Assert.ThrowsAsync<UnavailableException>(() => cluster.AddAsync(Joining));
-        Assert.StartsWith("node-4 is started, and stays so, but nobody could say", failure.Message);
+        Assert.StartsWith("node-4 was started and keeps running, but it is unknown", failure.Message);
         Assert.NotNull(cluster.Find(Joining));
         Assert.True(Assert.Single((await cluster.GetStatusAsync()).Nodes, node => node.Node == Joining).IsUp);
 

@@ -64,7 +64,7 @@ public sealed class LostNodeTests : IAsyncLifetime
                 ? throw new DiskException(DiskFailure.PermissionDenied, "log", "Cannot open log: permission denied.")
                 : NodeStorage.OpenOwnedAsync(new LocalDisk(FolderOf(node)), context),
         });
-        Assert.Contains("permission denied. When that is mended, say 'start node-2'",
+        Assert.Contains("permission denied. After you fix that, say 'start node-2'",
             (await cluster.GetStatusAsync()).Nodes.Single(node => !node.IsUp).Problem, StringComparison.Ordinal);
         isRefused = false;
         await cluster.StartAsync(Lost);

@@ -235,7 +235,7 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
         MembershipEntry lives = Entry(1, SiloAddress.New((IPEndPoint)listener.LocalEndpoint, 1));
         await table.InsertRowAsync(lives, (await table.ReadAllAsync()).Version.Next());
         SiloNameTakenException refusal = await Assert.ThrowsAsync<SiloNameTakenException>(() => EnterAsync("silo-1"));
-        Assert.Contains($"silo-1 runs already, at {listener.LocalEndpoint} on host here", refusal.Message,
+        Assert.Contains($"silo-1 is already running at {listener.LocalEndpoint} on host here", refusal.Message,
             StringComparison.Ordinal);
         await EnterAsync("silo-2");
         Assert.Equal(SiloStatus.Active, Assert.Single((await table.ReadAllAsync()).Members).Item1.Status);

@@ -21,6 +21,6 @@ public sealed class GatewayHostTests
     [InlineData("[::1]5", "'[::1]5'")]
     [InlineData("http://host-a", "'http://host-a'")]
     public void An_invalid_gateway_is_named_in_the_error(string list, string named) =>
-        Assert.StartsWith($"{named} is no gateway",
+        Assert.StartsWith($"{named} is not a gateway",
             Assert.Throws<ArgumentException>(() => HostAddress.ParseGateways(list)).Message, StringComparison.Ordinal);
 }

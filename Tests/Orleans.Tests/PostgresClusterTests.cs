@@ -48,7 +48,7 @@ public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture
         rival[^1] = Path.Combine(_directory, "another");
         (int code, _, string errors) = await ProgramProcess.RunAsync("Silo", rival);
         Assert.Equal(2, code);
-        Assert.StartsWith("ERR NameTaken: a silo named silo-3 runs already, at 127.0.0.1:", errors,
+        Assert.StartsWith("ERR NameTaken: a silo named silo-3 is already running at 127.0.0.1:", errors,
             StringComparison.Ordinal);
 
         third.Kill();

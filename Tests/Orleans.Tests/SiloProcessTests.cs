@@ -36,7 +36,8 @@ public sealed class SiloProcessTests : IDisposable
                 Path.Combine(_directory, "other"), "--membership", Path.Combine(_directory, "membership.json"),
                 "--silo-port", $"{FreePort()}", "--gateway-port", $"{FreePort()}");
             Assert.Equal(2, code);
-            Assert.StartsWith($"ERR NameTaken: a silo named silo-1 runs already, at 127.0.0.1:{_siloPort} on host ",
+            Assert.StartsWith(
+                $"ERR NameTaken: a silo named silo-1 is already running at 127.0.0.1:{_siloPort} on host ",
                 OneLine(errors), StringComparison.Ordinal);
             Assert.Equal((0, "3\n", ""), await KvAsync("get", "--cf", "lock", "a"));
             silo.Kill();

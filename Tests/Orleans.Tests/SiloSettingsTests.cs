@@ -40,9 +40,9 @@ public sealed class SiloSettingsTests
         Assert.Equal((true, "rack 2"), (settings.Formation.Joins, settings.Zone));
         Assert.DoesNotContain(settings.Name, settings.Formation.Nodes);
         Assert.Null(Read(out IReadOnlyList<string> problems, ("Name", "silo-3"), ("Join", "true")));
-        Assert.StartsWith("OrleansRaft:Name (--name) is 'silo-3'; it must be another name than", problems[0]);
+        Assert.StartsWith("OrleansRaft:Name (--name) is 'silo-3'; it must be a name other than", problems[0]);
         Assert.Null(Read(out problems, ("Name", ""), ("Join", "true")));
-        Assert.StartsWith("OrleansRaft:Name (--name) is ''; it must be another name than", problems[0]);
+        Assert.StartsWith("OrleansRaft:Name (--name) is ''; it must be a name other than", problems[0]);
     }
 
     [Fact]

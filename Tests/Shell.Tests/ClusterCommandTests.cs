@@ -167,8 +167,9 @@ public sealed class ClusterCommandTests
         _cluster.Administration =
             request => request is ListGroupsRequest ? Task.FromResult(controller.Answer(request)) : lost;
         _cluster.BeforeAdd = () => lost;
-        Assert.Equal($"ERR Unavailable: line 1, {line.Split(' ')[0]}: Nobody answered. Should the cluster have taken it "
-            + $"on, it goes on with it; to see it through, repeat it, which is safe: {again}\n", await RunAsync(line, 1));
+        Assert.Equal($"ERR Unavailable: line 1, {line.Split(' ')[0]}: Nobody answered. If the cluster accepted the "
+            + $"request, it will keep working on it. To finish it, you can safely repeat it: {again}\n",
+            await RunAsync(line, 1));
     }
 
     [Theory]

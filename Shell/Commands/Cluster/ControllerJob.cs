@@ -39,8 +39,8 @@ internal static class ControllerJob
         }
         catch (UnavailableException failure)
         {
-            throw new ShellException(failure.Code, $"{failure.Message} Should the cluster have taken it on, it goes on "
-                + $"with it; to see it through, repeat it, which is safe: {again}");
+            throw new ShellException(failure.Code, $"{failure.Message} If the cluster accepted the request, it will "
+                + $"keep working on it. To finish it, you can safely repeat it: {again}");
         }
         context.Output.Ok();
     }

@@ -29,7 +29,7 @@ internal static class Fields
         string text = Encoding.UTF8.GetString(word.Bytes.Span);
         return GroupId.TryParse(text, out GroupId group) && group.ToString() == text
             ? group
-            : throw new ShellException("BadArgument", $"{word.Quoted} is no group; write g1, g2, ... as groups does");
+            : throw new ShellException("BadArgument", $"{word.Quoted} is not a group; use an id such as g1 or g2");
     }
 
     public static NodeName Node(Word word)

@@ -113,7 +113,7 @@ internal sealed class CsvRowReader : IRowReader
         byte[] family = Field("cf") ?? [];
         if (family.Length == 0) family = "default"u8.ToArray();
         if (!Families.TryParse(family, out ColumnFamily parsed))
-            throw new BadLineException($"'{ByteText.Escape(family)}' is no column family; use {Families.Names}");
+            throw new BadLineException($"'{ByteText.Escape(family)}' is not a column family; use {Families.Names}");
         return new TransferRow(parsed, Field("key") ?? throw new BadLineException("no key"),
             Field("value") ?? throw new BadLineException("no value"));
 

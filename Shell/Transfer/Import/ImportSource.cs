@@ -103,7 +103,7 @@ internal sealed class ImportSource : IAsyncDisposable
     /// <summary>Says why a byte is not text, and what the user can do.</summary>
     private string Describe(byte value, long place)
     {
-        if (_container is not null) return $"the file is no text but {_container}, and import that";
+        if (_container is not null) return $"the file is not text: it is {_container}, and import the result";
         if (_encoding is { IsUtf8: false }) return $"these bytes form no text in {_encoding.Name}; the file is "
             + "damaged, or has another encoding: name it, as in --encoding windows-1252";
         string problem = value == 0

@@ -171,7 +171,7 @@ public sealed class AdministrationServerTests
         _registry.SetPhase(merge, MergePhase.Abandoned, "it is too large");
         Require(UnderWay, "not merged into g1 after all, because it is too large", new MergeGroupsRequest(First, Second));
         _registry.EndMerge(merge, _now);
-        Require(Refused, "go on as they were: it is too large",
+        Require(Refused, "were not merged: it is too large",
             new MergeGroupsRequest(First, Second) { IsRepeat = true });
         Require(UnderWay, "g2 is merged into g1", new MergeGroupsRequest(First, Second));
         Assert.Equal(new MergeId(2), Assert.Single(_registry.Merges).Key);
@@ -241,7 +241,7 @@ public sealed class AdministrationServerTests
     {
         Begin(nodes: 4);
         Assert.Equal(UnderWay, Serve(new DrainNodeRequest(Node(3))).Status);
-        Require(Refused, "g0 has nowhere to go from node-2: of 3 replicas 2 would have a place",
+        Require(Refused, "g0 has nowhere to go from node-2: the remaining live nodes can hold 2 of its 3 replicas",
             new DrainNodeRequest(Node(2)));
         Require(Refused, "nowhere to go", new RemoveNodeRequest(Node(2)));
         Serve(new DrainNodeRequest(Node(3), Undo: true));
@@ -270,7 +270,7 @@ public sealed class AdministrationServerTests
         _now += Options.SuspectAfter;
         Heard(1, 4, 5);
         // The groups are on nodes 1, 2 and 3, and only node 1 answers.
-        Require(Refused, "g0 has no majority: of node-1, node-2, node-3 only node-1 answers",
+        Require(Refused, "g0 has no majority: it is on node-1, node-2, node-3, but only node-1 answers",
             new RemoveNodeRequest(Node(2)));
         Require(Refused, "no majority", new ReplaceNodeRequest(Node(2)));
     }

@@ -205,7 +205,7 @@ public sealed class MergeControlTests
         Assert.Equal((null, null), (MergesOf(cluster, First)!.Frozen, MergesOf(cluster, Second)!.Incoming));
         AdministrationAnswer answer = Ask(cluster, isRepeat: true);
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
-        Assert.Contains("go on as they were", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("were not merged", answer.Text, StringComparison.Ordinal);
         Assert.Equal(2, cluster.GroupIds().Length);
         RequireAll();
         // A new attempt succeeds.
@@ -279,7 +279,7 @@ public sealed class MergeControlTests
             MergeContent.MaxBytes);
         AdministrationAnswer answer = cluster.Complete(new MergeGroupsRequest(First, Second));
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
-        Assert.Contains("go on as they were: g1 would take", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("were not merged: g1 would take", answer.Text, StringComparison.Ordinal);
         cluster.Put(client, "A10", new string('v', 250_000));
         cluster.RunFor(Seconds(3));
         // Content within the limit arrives complete.

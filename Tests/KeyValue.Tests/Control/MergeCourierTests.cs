@@ -99,9 +99,9 @@ public sealed class MergeCourierTests : IMergeNode
         Obey(Order with { Merge = new MergeId(8) });
         _cut = new MergeCut(Content(keys: 1), null);
         Obey(Order with { Merge = new MergeId(9) });
-        _courier.Receive(new MergeReply(new MergeId(9), MergeReplyStatus.Refused, 0, "it is no neighbour"));
+        _courier.Receive(new MergeReply(new MergeId(9), MergeReplyStatus.Refused, 0, "it is not a neighbour"));
         Assert.Equal([new MergeTrouble(new MergeId(7), "it is too large"), new MergeTrouble(new MergeId(8), "it is too large"),
-            new MergeTrouble(new MergeId(9), "it is no neighbour")], _courier.Troubles);
+            new MergeTrouble(new MergeId(9), "it is not a neighbour")], _courier.Troubles);
         Assert.Equal(0, _courier.HeldBytes);
         // A source that is not frozen yet is not reported, because the next order may find it frozen.
         _cut = default;

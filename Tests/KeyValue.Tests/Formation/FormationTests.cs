@@ -417,7 +417,7 @@ public class FormationTests
         byte[] plan = FormationPlan.Create([.. cluster.Names, new NodeName("stranger")], [], new StoreLimits()).Encode();
         node.Receive(new FormationHello(new NodeName("stranger"), new StoreId(Guid.NewGuid()), plan).Encode());
         Assert.Empty(node.Joining);
-        Assert.Contains("is not one of cluster",
+        Assert.Contains("is not a member of cluster",
             Assert.IsType<FormationRefused>(FormationMessage.Decode(Assert.Single(sent))).Reason);
         sent.Clear();
         byte[] damaged = new FormationHello(cluster.Names[1], new StoreId(Guid.NewGuid()), plan).Encode();

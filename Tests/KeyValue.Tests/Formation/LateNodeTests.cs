@@ -56,8 +56,8 @@ public class LateNodeTests
         cluster.StartJoiningNode(s_late);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(s_late, out StoreNode? node) && node.Formed.IsFaulted,
             Seconds(10), "it is refused");
-        Assert.Contains("node-0 is not one of cluster", cluster.Nodes[s_late].Formed.Exception!.InnerException!.Message,
-            StringComparison.Ordinal);
+        Assert.Contains("node-0 is not a member of cluster",
+            cluster.Nodes[s_late].Formed.Exception!.InnerException!.Message, StringComparison.Ordinal);
     }
 
     /// <summary>For an existing member, only the list of nodes may differ.</summary>

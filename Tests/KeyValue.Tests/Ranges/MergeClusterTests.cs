@@ -131,8 +131,8 @@ public sealed class MergeClusterTests
         ulong version = upper.Descriptor.RangeVersion;
         cluster.RunFor(Seconds(1));
         Refused(() => upper.FreezeAsync(M1, Second, version), "cannot be merged");
-        Refused(() => upper.FreezeAsync(M1, First, version + 1), "not of version");
-        Refused(() => lower.TakeOverAsync(M1), "nothing of m1");
+        Refused(() => upper.FreezeAsync(M1, First, version + 1), "does not have range version");
+        Refused(() => lower.TakeOverAsync(M1), "no data for m1");
         Assert.Null(cluster.Run(() => upper.CutForMergeAsync(M1)));
         Replica follower = cluster.ReplicaOn(cluster.Names.First(name => name != cluster.Leader(Second)), Second);
         Assert.Equal(MergeStatus.NotLeader, cluster.Run(() => follower.FreezeAsync(M1, First, version)).Status);

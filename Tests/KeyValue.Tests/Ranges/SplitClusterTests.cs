@@ -307,7 +307,7 @@ public sealed class SplitClusterTests
         Refused("m", new GroupId(0), "into g0");
         Assert.Equal(SplitStatus.Split, Split(cluster, First, "m", Second).Status);
         cluster.RunUntil(() => cluster.LeaderOf(Second) is not null, Seconds(5), "the new group has a leader");
-        Refused("z", Third, "not one of");
+        Refused("z", Third, "not inside the range of");
         Refused("m", Third, "begins already", Second);
         Assert.Equal(SplitStatus.NotLeader, cluster.Run(() => cluster.ReplicaOn(cluster.Followers()[0])
             .SplitAsync(Bytes.Of("c"), Third)).Status);

@@ -102,7 +102,7 @@ public sealed class MergeTests
         (TestGroup source, TestGroup target) = Pair();
         ulong version = source.State.Descriptor.RangeVersion;
         GroupId lower = target.State.Descriptor.Group;
-        Refused(source, Operation.Freeze(First, lower, version - 1), "not of version");
+        Refused(source, Operation.Freeze(First, lower, version - 1), "does not have range version");
         Refused(source, Operation.Freeze(First, Upper, version), "cannot be merged");
         Freeze(source, First);
         Refused(source, FreezeOf(source, new MergeId(2)), "waits for g7");
@@ -128,7 +128,7 @@ public sealed class MergeTests
         (TestGroup source, TestGroup target) = Pair();
         Freeze(source, First);
         MergeContent content = Cut(source);
-        Refused(target, Operation.Absorb(content.ChunkAt(40, 40)!), "nothing of m1 yet");
+        Refused(target, Operation.Absorb(content.ChunkAt(40, 40)!), "no data for m1 yet");
         GroupDescriptor far = content.Source with { Start = "x"u8.ToArray() };
         Refused(target, Operation.Absorb(content.ChunkAt(0)! with { Source = far }), "not a neighbour");
         Take(target, content.ChunkAt(0, 40)!);
@@ -141,7 +141,7 @@ public sealed class MergeTests
         Take(target, content.ChunkAt(0, 70)!);
         Take(target, content.ChunkAt(80)!);
         Assert.True(target.State.Merges.Incoming!.IsComplete);
-        Refused(target, Operation.TakeOver(new MergeId(2)), "nothing of m2");
+        Refused(target, Operation.TakeOver(new MergeId(2)), "no data for m2");
         Assert.Equal(AnswerStatus.Ok, target.Unsessioned(Operation.TakeOver(First)).Status);
         // Duplicated or late entries.
         Assert.Equal(AnswerStatus.Ok, target.Unsessioned(Operation.TakeOver(First)).Status);

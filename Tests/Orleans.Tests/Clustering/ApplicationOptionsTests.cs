@@ -64,7 +64,7 @@ public sealed class ApplicationOptionsTests
 
     [Theory]
     [InlineData("alias:1,alias:2", "one of the ports that Seeds lists for this machine (1, 2)")]
-    [InlineData("alias:11111", "another port than SiloPort")]
+    [InlineData("alias:11111", "a port other than SiloPort")]
     [InlineData("own.east,own.west", "a list that names this silo once")]
     [InlineData("both", "a list of single machines")]
     public void An_ambiguous_seed_list_is_refused(string seeds, string rule) =>

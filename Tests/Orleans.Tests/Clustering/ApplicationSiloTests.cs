@@ -62,7 +62,7 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
         int[] seed = ReservedPorts.Next(1);
         IHost silo = await _silos.StartAsync("a", seed[0], seed);
         int port = silo.Get<ILocalSiloDetails>().SiloAddress.Endpoint.Port;
-        await RefusedAsync("a silo named a runs already", _silos.StartAsync("b", options =>
+        await RefusedAsync("a silo named a is already running", _silos.StartAsync("b", options =>
             (options.Name, options.Seeds) = ("a", ReservedPorts.AsSeeds(seed[0], options.SeedPort!.Value))));
         await RefusedAsync($"OrleansRaft:SiloPort is '{port}'", _silos.StartAsync("b", options =>
             (options.SiloPort, options.SeedPort, options.Seeds) = (port, 0, ReservedPorts.AsSeeds(seed))));

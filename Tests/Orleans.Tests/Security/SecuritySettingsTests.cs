@@ -25,7 +25,7 @@ public sealed class SecuritySettingsTests : IDisposable
     [InlineData("AdminToken must hold", "AdminToken=hunter2")]
     [InlineData("AdminToken must hold", "AdminToken=")]
     [InlineData("AdminToken must hold", $"AdminToken=#{Token}")]
-    [InlineData("AdminToken must be one text", $"AdminToken:0={Token}")]
+    [InlineData("AdminToken must be a single value", $"AdminToken:0={Token}")]
     [InlineData("AdminTokens is not a setting", $"AdminTokens={Token}")]
     [InlineData("(--admin-token-file) names a file that does not exist", $"AdminTokenFile={Token}")]
     [InlineData("both set", $"AdminToken={Token}", "AdminTokenFile=tokens")]

@@ -113,9 +113,9 @@ public sealed class ConfigurationTests
             (new MembershipChange { Add = [new Member(R(5), M(2).Node)], Remove = [R(2)] },
                 "n2 would hold two replicas."),
             (new MembershipChange { Add = [new Member(R(5), default)] }, "r5 is on no node."),
-            (Changes.Promote(2), "r2 is no learner, so it cannot be promoted; add it first."),
-            (Changes.Promote(9), "r9 is no learner, so it cannot be promoted; add it first."),
-            (Changes.Remove(9), "r9 is no member."),
+            (Changes.Promote(2), "r2 is not a learner, so it cannot be promoted; add it first."),
+            (Changes.Promote(9), "r9 is not a learner, so it cannot be promoted; add it first."),
+            (Changes.Remove(9), "r9 is not a member."),
             (Changes.Swap([4], 4), "r4 cannot be promoted and removed at once."),
             (Changes.Remove(1, 2, 3), "There must be a voter."),
         ];

@@ -27,8 +27,9 @@ public sealed class CommandLineTests
     [InlineData("--count is '99999999999999999999'; it must be 1 to 8.", "--count", "99999999999999999999")]
     [InlineData("--part is 'NaN'; it must be 0.5 to 1.5.", "--part", "NaN")]
     [InlineData("--part is '1e300'; it must be 0.5 to 1.5.", "--part", "1e300")]
-    [InlineData("--names is 'a,,b'; it must be a list with commas, nothing empty, nothing twice.", "--names", "a,,b")]
-    [InlineData("--names is 'a,a'; it must be a list with commas, nothing empty, nothing twice.", "--names", "a,a")]
+    [InlineData("--names is 'a,,b'; it must be a comma-separated list of distinct, non-empty items.",
+        "--names", "a,,b")]
+    [InlineData("--names is 'a,a'; it must be a comma-separated list of distinct, non-empty items.", "--names", "a,a")]
     [InlineData("--names: there is no c; there are a, b.", "--names", "a,c")]
     [InlineData("--kind: Argument 'z' not recognized. Must be one of: 'x' 'y'", "--kind", "z")]
     [InlineData("Unrecognized command or argument '--other'.", "--other")]
