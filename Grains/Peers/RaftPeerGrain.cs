@@ -92,7 +92,8 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
             // Keep the grain of a permanently failed replica active, so that the status can show the failure.
             // Deactivate it once the group has removed the replica, because a new replica of the group on this node
             // needs the same grain key.
-            while (node.IsFailed(replica) && !node.Ended.IsCompleted) await Task.Delay(FailedCheckPeriod);
+            while (!_isDeactivated && node.IsFailed(replica) && !node.Ended.IsCompleted)
+                await Task.Delay(FailedCheckPeriod);
         }
         // The node has logged the failure. Callers and the status show it until the next activation tries again.
 #pragma warning disable CA1031

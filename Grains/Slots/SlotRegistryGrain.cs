@@ -54,7 +54,8 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     public async Task<SlotTable?> WaitForTable(SlotCandidate candidate, long seen)
     {
         _highestSeen = Math.Max(_highestSeen, seen);
-        _candidates[candidate.Silo.Address] = candidate;
+        // A silo's last poll can arrive after its Leave, and must not make it a candidate again.
+        if (!_left.Contains(candidate.Silo.Address)) _candidates[candidate.Silo.Address] = candidate;
         await ReviewAsync(rows => rows);
         Task changed = _changed.Task;
         if (_isKeeper && _table.Version <= seen)

@@ -85,6 +85,11 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
             measured.End(failure.Code);
             throw new KvGrainException(failure.Code, failure.Message);
         }
+        catch
+        {
+            measured.End(RequestMetrics.UnexpectedError);
+            throw;
+        }
     }
 
     internal static async Task<T> GuardAsync<T>(Func<Task<T>> call, [CallerMemberName] string operation = "")
@@ -100,6 +105,11 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         {
             measured.End(failure.Code);
             throw new KvGrainException(failure.Code, failure.Message);
+        }
+        catch
+        {
+            measured.End(RequestMetrics.UnexpectedError);
+            throw;
         }
     }
 }

@@ -9,6 +9,9 @@ namespace Orleans.Raft.Grains;
 /// <c>Orleans.Raft</c>. Nothing is measured while nobody listens to them.</summary>
 internal static class RequestMetrics
 {
+    /// <summary>The outcome of a request that ended with an exception that has no error code.</summary>
+    public const string UnexpectedError = "UnexpectedError";
+
     private static readonly ActivitySource s_source = new(StoreMetrics.Name);
     private static readonly Meter s_meter = new(StoreMetrics.Name);
 

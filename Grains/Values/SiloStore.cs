@@ -37,8 +37,16 @@ internal sealed class SiloStore : IAsyncDisposable
     private async Task<GroupReply> MeasureAsync(GroupId group, GroupRequest request)
     {
         RequestMeasurement measured = RequestMetrics.Begin("Execute");
-        GroupReply reply = await _joiner.ExecuteAsync(group, request);
-        measured.End(reply.Status.ToString());
-        return reply;
+        try
+        {
+            GroupReply reply = await _joiner.ExecuteAsync(group, request);
+            measured.End(reply.Status.ToString());
+            return reply;
+        }
+        catch
+        {
+            measured.End(RequestMetrics.UnexpectedError);
+            throw;
+        }
     }
 }

@@ -328,7 +328,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>The deadline for a call that starts now, covering all its steps.</summary>
-    internal TimeSpan NextDeadline() => Now + Options.Timeout;
+    internal TimeSpan NextDeadline() => Now + Options.BoundedTimeout;
 
     private async Task<StoreRoutes> LoadRoutesAsync(TimeSpan deadline, CancellationToken token)
     {

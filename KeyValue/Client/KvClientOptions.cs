@@ -30,6 +30,9 @@ public sealed record KvClientOptions
     /// </summary>
     public int MaxQueuedOperations { get; init; } = 100_000;
 
+    /// <summary><see cref="Timeout"/>, but at most a century, so that computing a deadline cannot overflow.</summary>
+    internal TimeSpan BoundedTimeout => new(Math.Min(Timeout.Ticks, 36_500 * TimeSpan.TicksPerDay));
+
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {

@@ -52,7 +52,7 @@ public sealed class ClusterImage : IAsyncDisposable
     public static async Task<ClusterImage> TakeAsync(KvClient client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        TimeSpan deadline = client.Now + (Timeouts * client.Options.Timeout);
+        TimeSpan deadline = client.Now + (Timeouts * client.Options.BoundedTimeout);
         for (int failures = 1; ; failures++)
         {
             await client.PrepareMaintenanceAsync("A backup or restore", cancellationToken);

@@ -80,7 +80,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
         if (_lanes.Count < Lanes)
         {
             // Use a longer timeout, because snapshots and splits can stall a group for longer than the normal one.
-            KvClientOptions options = client.Options with { Timeout = 4 * client.Options.Timeout };
+            KvClientOptions options = client.Options with { Timeout = 4 * client.Options.BoundedTimeout };
             var sender = new KvClient(
                 new RestoreConnection(client.Connection), client.Time, client.Scheduler, options, client.NextRandom());
             _lanes.Add(new Lane(sender));

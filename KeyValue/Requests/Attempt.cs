@@ -6,6 +6,9 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Attempt
 {
+    // About 49 days. The system's timers refuse longer delays, so a longer limit counts as no limit.
+    private const long LongestTimerTicks = (uint.MaxValue - 1L) * TimeSpan.TicksPerMillisecond;
+
     /// <summary>The reply, or <see cref="GroupReplyStatus.Unknown"/> if there is none within
     /// <paramref name="limit"/>.</summary>
     /// <remarks>
@@ -23,6 +26,7 @@ public static class Attempt
     {
         if (work.IsCompletedSuccessfully) return work.Result;
         if (limit <= TimeSpan.Zero) return otherwise;
+        if (limit.Ticks > LongestTimerTicks) return await work;
         var first = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using ITimer timer =
             time.CreateTimer(_ => first.TrySetResult(otherwise), null, limit, Timeout.InfiniteTimeSpan);

@@ -19,6 +19,6 @@ internal static partial class SlotName
         return schema;
     }
 
-    [GeneratedRegex("^[a-z][a-z0-9_-]{0,39}$")]
+    [GeneratedRegex(@"^[a-z][a-z0-9_-]{0,39}\z")]
     private static partial Regex Valid();
 }

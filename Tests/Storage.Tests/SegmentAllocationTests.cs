@@ -30,6 +30,7 @@ public sealed class SegmentAllocationTests
         LogEntry[] entries = Entries(1, 3, bytes: LargeBytes);
         for (int step = 0, acknowledged = 0; acknowledged < entries.Length; step++)
         {
+            Assert.True(step < 500, $"only {acknowledged} entries were acknowledged within {step} disk operations");
             var machine = new Machine(segmentBytes: SegmentBytes);
             machine.Open();
             Replica replica = machine.OpenReplica(G1);

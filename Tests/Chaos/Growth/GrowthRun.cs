@@ -177,8 +177,10 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
         int number = 0;
         foreach (History history in load.Histories) Check(++number, history.Entries());
         print($"{load.Histories.Count} histories checked for linearizability");
-        foreach (UniqueWriter writer in writers)
-            foreach (string loss in await writer.FindLossesAsync(host.StoreOf(0))) Fail(loss);
+        var losses = new List<string>();
+        foreach (UniqueWriter writer in writers) losses.AddRange(await writer.FindLossesAsync(host.StoreOf(0)));
+        foreach (string loss in losses) Fail(loss);
+        if (losses.Count > 0) return;
         print($"{writers.Sum(writer => writer.Acknowledged)} writes that nobody repeated are there once each");
     }
 

@@ -33,6 +33,25 @@ public class CallTests
     }
 
     [Fact]
+    public void A_client_works_with_the_longest_possible_timeout()
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        KvClient client = cluster.CreateClient(new KvClientOptions { Timeout = TimeSpan.MaxValue });
+        cluster.RunFor(Seconds(1));
+        cluster.Put(client, "k", "v");
+        Assert.Equal("v", cluster.Get(client, "k"));
+    }
+
+    [Fact]
+    public async Task An_attempt_may_have_a_longer_limit_than_system_timers_allow()
+    {
+        var work = new TaskCompletionSource<int>();
+        Task<int> attempt = Attempt.WithinAsync(work.Task, 0, TimeSpan.FromDays(50), TimeProvider.System);
+        work.SetResult(1);
+        Assert.Equal(1, await attempt);
+    }
+
+    [Fact]
     public void A_write_that_was_sent_and_not_answered_has_an_unknown_outcome_at_its_deadline()
     {
         StoreCluster cluster = StoreCluster.Start();

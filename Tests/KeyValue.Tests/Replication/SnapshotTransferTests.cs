@@ -186,6 +186,47 @@ public class SnapshotTransferTests
     }
 
     [Fact]
+    public void A_transfer_is_dropped_when_the_term_changes_even_under_the_same_leader()
+    {
+        var (cluster, _, behind) = CutOff(1);
+        SnapshotChunk? second = null;
+        var wantedOffsets = new List<long>();
+        // Only the first chunk arrives. The test keeps the second one and delivers it later.
+        cluster.Network.Filter = (from, _, frame) =>
+        {
+            if (from == behind && Find<SnapshotChunkReply>(frame) is { } reply)
+                wantedOffsets.Add(reply.NextOffsetBytes);
+            if (Find<SnapshotChunk>(frame) is not { } chunk) return true;
+            if (chunk.OffsetBytes > 0) second ??= chunk;
+            return second is null;
+        };
+        cluster.Network.Heal();
+        cluster.RunUntil(() => second is not null, Seconds(30), "the first chunk was acknowledged");
+        SnapshotChunk late = Assert.IsType<SnapshotChunk>(second);
+
+        NodeName leader = cluster.Leader();
+        cluster.Isolate(behind);
+        foreach (NodeName next in new[] { cluster.Followers().Single(node => node != behind), leader })
+        {
+            cluster.Run(() => cluster.TransferLeadershipAsync(First, next));
+            cluster.RunUntil(() => cluster.LeaderOf(First) == next, Seconds(30), $"{next} leads");
+            cluster.RunFor(Seconds(0.1));
+        }
+        cluster.Network.Heal();
+        Replica sender = cluster.ReplicaOn(leader), receiver = cluster.ReplicaOn(behind);
+        cluster.RunUntil(() => receiver.Status.Term == sender.Status.Term && receiver.Leader == leader, Seconds(30),
+            "the receiver knows the new term");
+
+        wantedOffsets.Clear();
+        receiver.Deliver(sender.Id, late);
+        cluster.RunFor(Seconds(0.1));
+        Assert.Empty(wantedOffsets);
+        receiver.Deliver(sender.Id, late with { Term = sender.Status.Term });
+        cluster.RunUntil(() => wantedOffsets.Count > 0, Seconds(5), "the receiver answered");
+        Assert.Equal(0L, wantedOffsets[0]);
+    }
+
+    [Fact]
     public void A_leader_that_compacts_further_during_a_transfer_sends_another_snapshot()
     {
         var (cluster, client, behind) = CutOff(4);
