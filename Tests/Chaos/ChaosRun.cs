@@ -17,6 +17,9 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     /// </summary>
     public const int Writers = 2;
 
+    /// <summary>The operations in one history, not counting refused ones. A light load has shorter histories.</summary>
+    public int HistoryOperations => (int)Math.Clamp(10 * OperationsPerSecond, 500, ChaosRun.HistoryOperations);
+
     /// <summary>
     /// A run that takes longer has failed. The limit covers the duration, a whole history at this rate, and some
     /// minutes to undo faults and read everything back.
@@ -50,7 +53,7 @@ public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, i
 /// <param name="directory">Receives the pictures of violations.</param>
 public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string directory, Action<string> report)
 {
-    /// <summary>The number of operations in one history, not counting refused ones.</summary>
+    /// <summary>The most operations in one history, not counting refused ones.</summary>
     public const int HistoryOperations = 2000;
 
     /// <summary>A history or a run with a larger share of unknown outcomes proves too little.</summary>
@@ -219,7 +222,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         for (int window = 1; !stop.IsCancellationRequested; window++)
         {
             var load = new HistoryLoad(stores, window, options.Seed, _historyPace, _tally);
-            Task running = load.RunAsync(HistoryOperations, stop);
+            Task running = load.RunAsync(options.HistoryOperations, stop);
             // If a client fails, the answers recorded before that are still checked.
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await checking;

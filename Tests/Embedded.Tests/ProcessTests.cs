@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Orleans.Raft.Ledger;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Embedded.Tests;
@@ -17,17 +18,18 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task No_acknowledged_write_is_lost_over_five_kills()
+    public async Task No_acknowledged_write_is_lost_over_several_kills()
     {
         const ulong Seed = 5;
+        int kills = Effort.Of(2, thorough: 5), acknowledgements = 600 * kills;
         await using var host = new EmbeddedHost(_directory);
-        LedgerResult result = await new LedgerRun(host, new LedgerBook(Seed), kills: 5, acknowledgements: 3000,
+        LedgerResult result = await new LedgerRun(host, new LedgerBook(Seed), kills, acknowledgements,
             output.WriteLine).RunAsync();
         output.WriteLine($"seed {Seed}: {result.Acknowledged} acknowledged of {result.Written} written over "
             + $"{result.Kills} kills");
         Assert.Empty(result.Lost);
-        Assert.Equal(5, result.Recoveries.Count);
-        Assert.True(result.Acknowledged >= 3000, $"only {result.Acknowledged} writes were acknowledged");
+        Assert.Equal(kills, result.Recoveries.Count);
+        Assert.True(result.Acknowledged >= acknowledgements, $"only {result.Acknowledged} writes were acknowledged");
     }
 
     /// <summary>If a ledger is killed, the processes that it started must end, too.</summary>

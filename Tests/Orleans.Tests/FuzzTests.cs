@@ -8,6 +8,7 @@ using Orleans.Raft.Client;
 using Orleans.Raft.Fuzz;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Silo;
+using Orleans.Raft.Testing;
 using Orleans.Runtime;
 using Xunit.Abstractions;
 
@@ -32,7 +33,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     public void No_input_crashes_hangs_uses_too_much_memory_or_is_misread(string name)
     {
         FuzzTarget target = Targets.Single(target => target.Name == name);
-        long inputs = Asked("FUZZ_INPUTS") ?? 3_000;
+        long inputs = Asked("FUZZ_INPUTS") ?? Effort.Of(1_000, thorough: 3_000);
         var fresh = (ulong)Random.Shared.NextInt64();
         output.WriteLine($"fresh seed {fresh} ({name})");
         if (Asked("FUZZ_SEED") is { } replayed && Asked("FUZZ_NUMBER") is { } number)

@@ -14,10 +14,10 @@ public sealed class LedgerTests(ITestOutputHelper output) : IDisposable
 
     /// <summary>Kills all silos at once. <see cref="SiloDeathTests"/> kills one at a time.</summary>
     [Fact]
-    public async Task No_acknowledged_write_is_lost_when_all_silos_are_killed_several_times()
+    public async Task No_acknowledged_write_is_lost_when_all_silos_are_killed_at_once()
     {
         const ulong Seed = 5;
-        int kills = Effort.Of(2, thorough: 3), acknowledgements = 400 * kills;
+        int kills = Effort.Of(1, thorough: 3), acknowledgements = 400 * kills;
         await using var host = new SiloHost(_directory, KillMode.All);
         var run = new LedgerRun(host, new LedgerBook(Seed), kills, acknowledgements, output.WriteLine);
         LedgerResult result = await run.RunAsync();

@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -10,7 +11,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// again.</summary>
 public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private const int Operations = 6_000;
+    private static readonly int Operations = Effort.Scaled(6_000);
 
     private readonly RaftTestCluster _cluster = new();
 
@@ -26,12 +27,12 @@ public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifet
         var load = new HistoryLoad(_cluster.Store, options);
         await load.RunWhileAsync(Operations, async answeredAsync =>
         {
-            await answeredAsync(1_000);
+            await answeredAsync(Effort.Scaled(1_000));
             NodeName leader = await LeaderAsync(options.Keys[0].Partition);
             await _cluster.KillAsync(leader);
-            await answeredAsync(1_000);
+            await answeredAsync(Effort.Scaled(1_000));
             await _cluster.StartAsync(leader);
-            await answeredAsync(1_000);
+            await answeredAsync(Effort.Scaled(1_000));
         });
 
         output.WriteLine($"time {load.Judge("silos")}");

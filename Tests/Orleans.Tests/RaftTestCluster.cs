@@ -140,7 +140,8 @@ public sealed class RaftTestCluster : IAsyncLifetime
         while (!await condition())
         {
             Assert.True(Stopwatch.GetElapsedTime(start) < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
-            await Task.Delay(Poll);
+            // Many conditions ask all silos, so a long wait asks less often.
+            await Task.Delay(Poll * Math.Clamp(4 * Stopwatch.GetElapsedTime(start).TotalSeconds, 1, 10));
         }
         return Stopwatch.GetElapsedTime(start);
     }

@@ -6,6 +6,7 @@ using Orleans.Raft.Linearizability;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Silo;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -50,11 +51,11 @@ public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelpe
         // These keys belong to two groups.
         var options = HistoryLoadOptions.For(await client.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
         var load = new HistoryLoad(client.Store, options);
-        await load.RunWhileAsync(1_000, async answeredAsync =>
+        await load.RunWhileAsync(Effort.Scaled(1_000), async answeredAsync =>
         {
             for (int silo = 0; silo < SiloCluster.Count; silo++)
             {
-                await answeredAsync(250);
+                await answeredAsync(Effort.Scaled(250));
                 long start = Stopwatch.GetTimestamp();
                 Task<int> stopping = silos.TerminateAsync(silo);
                 // The load stays at full speed while the silo hands over its work.
@@ -66,7 +67,7 @@ public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelpe
                 output.WriteLine($"time {SiloCluster.NameOf(silo)} by {name}: stopped in {stopped.TotalMilliseconds:F0} ms, "
                     + $"ready {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F0} ms after the signal");
             }
-            await answeredAsync(250);
+            await answeredAsync(Effort.Scaled(250));
         });
 
         output.WriteLine($"time {load.Judge("rolling")}");

@@ -5,6 +5,7 @@ using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -52,7 +53,7 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
         Task running = Task.WhenAll(writers.Select(writer => writer.RunAsync(stop.Token)));
         try
         {
-            await load.RunWhileAsync(1_000, KillInTurnAsync);
+            await load.RunWhileAsync(Effort.Scaled(1_000), KillInTurnAsync);
         }
         finally
         {
@@ -65,14 +66,14 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
         async Task KillInTurnAsync(Func<int, Task> answeredAsync)
         {
             // The first silo also keeps the table of slots.
-            foreach (int victim in (int[])[0, SiloCluster.Count - 1])
+            foreach (int victim in Effort.OneOrAll([0, SiloCluster.Count - 1], 0))
             {
                 await RaftTestCluster.WaitAsync("each silo has a slot, and all replicas live", async () =>
                     await AreEvenAsync() && AreAllLive(await client.Administration.GetStatusAsync(), []));
-                await answeredAsync(250);
+                await answeredAsync(Effort.Scaled(250));
                 string times = await KillAsync(silos, victim, client.Administration, writers, holdersAsync);
                 output.WriteLine($"time SIGKILL of {SiloCluster.NameOf(victim)}, replicas on {name}: {times}");
-                await answeredAsync(250);
+                await answeredAsync(Effort.Scaled(250));
                 silos.StartMissing();
                 await silos.ReadyAsync();
             }

@@ -5,6 +5,7 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -12,7 +13,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Tests slots, which move from silo to silo.</summary>
 public sealed class SlotTests(ITestOutputHelper output)
 {
-    private const int Operations = 2_000;
+    private static readonly int Operations = Effort.Scaled(2_000);
 
     [Theory]
     [InlineData(false)]
@@ -28,7 +29,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         var load = new HistoryLoad(cluster.Silos.Store, options);
         await load.RunWhileAsync(Operations, async answeredAsync =>
         {
-            await answeredAsync(400);
+            await answeredAsync(Effort.Scaled(400));
             // The first silo has the registry, too.
             foreach (NodeName victim in silos[..2])
             {
@@ -40,12 +41,12 @@ public sealed class SlotTests(ITestOutputHelper output)
                 TimeSpan live = await RaftTestCluster.WaitAsync("all replicas live", cluster.AllLiveAsync);
                 output.WriteLine($"{slot} of {victim}: elsewhere after {moved.TotalMilliseconds:F0} ms, all replicas "
                     + $"live {live.TotalMilliseconds:F0} ms later");
-                await answeredAsync(400);
+                await answeredAsync(Effort.Scaled(400));
                 await cluster.Silos.StartAsync(victim);
                 await RaftTestCluster.WaitAsync("the slots are even again",
                     () => cluster.Counts(silos).SequenceEqual([1, 1, 1]));
                 await RaftTestCluster.WaitAsync("all replicas live", cluster.AllLiveAsync);
-                await answeredAsync(300);
+                await answeredAsync(Effort.Scaled(300));
             }
         });
         output.WriteLine($"time {load.Judge("slots")}");
@@ -69,7 +70,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         var load = new HistoryLoad(cluster.Silos.Store, options);
         await load.RunWhileAsync(operations, async answeredAsync =>
         {
-            await answeredAsync(300);
+            await answeredAsync(Effort.Scaled(300));
             foreach (NodeName slot in SlotTestCluster.Slots)
             {
                 NodeName holder = Assert.Single(cluster.HostsOf(slot, silos));
@@ -83,7 +84,7 @@ public sealed class SlotTests(ITestOutputHelper output)
                 await RaftTestCluster.WaitAsync("the holder alone hosts the slot",
                     () => cluster.HostsOf(slot, silos).SequenceEqual([holder]));
                 await RaftTestCluster.WaitAsync("all replicas live", cluster.AllLiveAsync);
-                await answeredAsync(300);
+                await answeredAsync(Effort.Scaled(300));
             }
         });
         return load.Judge("slots held twice");

@@ -4,6 +4,7 @@ using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Storage.PostgreSql;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -13,7 +14,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>
 {
-    private const int Operations = 2_000;
+    private static readonly int Operations = Effort.Scaled(2_000);
 
     [PostgresFact]
     public async Task If_two_silos_host_a_slot_in_PostgreSQL_only_one_continues_and_the_history_is_linearizable()
@@ -46,7 +47,7 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
             {
                 foreach (NodeName silo in RaftTestCluster.Names)
                 {
-                    await answeredAsync(300);
+                    await answeredAsync(Effort.Scaled(300));
                     await Task.WhenAll(silos.NodeOf(silo).Store!.OwnGroups
                         .Select(group => ActivateTwiceAsync(silos.NodeOf(silo).Store!, group)));
                 }

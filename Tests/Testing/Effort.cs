@@ -7,4 +7,11 @@ public static class Effort
     private static readonly bool IsThorough = Environment.GetEnvironmentVariable("ORLEANS_RAFT_THOROUGH") == "1";
 
     public static int Of(int usual, int thorough) => IsThorough ? thorough : usual;
+
+    /// <summary>The given count in a thorough run; otherwise a quarter of it.</summary>
+    public static int Scaled(int thorough) => Of(thorough / 4, thorough);
+
+    /// <summary>All variants in a thorough run; otherwise the one that <paramref name="number"/> selects.</summary>
+    public static T[] OneOrAll<T>(T[] variants, int number) =>
+        IsThorough ? variants : [variants[number % variants.Length]];
 }

@@ -16,7 +16,7 @@ namespace Orleans.Raft.Hosts;
 internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] minority,
     Func<Task<IReadOnlyList<string>>> findProblemsAsync, Action<string> say, CancellationToken cancellation)
 {
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Waits until every silo has a slot, so that a cut of any silo moves a slot.</summary>
     public static Task EvenAsync(SlotLayout layout, int count, CancellationToken cancellation) => UntilAsync(

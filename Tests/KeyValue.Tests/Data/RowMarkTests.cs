@@ -1,3 +1,4 @@
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;
@@ -15,7 +16,7 @@ public sealed class RowMarkTests
         byte[][] pool = [.. Enumerable.Range(0, keys).Select(_ => Bytes.RandomKey(random))];
         var map = new OrderedMap();
         var model = new SortedDictionary<byte[], RowMark>(NaiveByteOrder.Instance);
-        for (int round = 0; round < 12; round++)
+        for (int round = 0; round < Effort.Scaled(12); round++)
         {
             for (int i = 0; i < keys; i++) Change(map, model, pool[random.Next(keys)], random);
             OrderedMapSnapshot snapshot = map.Snapshot();

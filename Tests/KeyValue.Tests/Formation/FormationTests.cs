@@ -375,7 +375,7 @@ public class FormationTests
         {
             for (long at = 0; at <= operations; at++)
             {
-                foreach (int crashed in new[] { 0, 1 })
+                foreach (int crashed in Effort.OneOrAll([0, 1], (int)at + (int)loss))
                 {
                     var cluster = new StoreCluster(new StoreClusterOptions());
                     NodeName node = cluster.Names[crashed];

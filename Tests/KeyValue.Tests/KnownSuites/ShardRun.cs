@@ -33,7 +33,7 @@ internal sealed record ShardOptions
     /// <summary>The largest group is split once per round.</summary>
     public bool HasSplits { get; init; }
 
-    public int Rounds { get; init; } = 3;
+    public int Rounds { get; init; } = Effort.Of(1, thorough: 3);
 }
 
 /// <summary>

@@ -1,3 +1,5 @@
+using Orleans.Raft.Testing;
+
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
 /// <summary>The work that the clients of a <see cref="SuiteRun"/> do.</summary>
@@ -44,7 +46,7 @@ internal sealed record SuiteOptions
     /// <summary>The size of a log segment. If the log has a limit, this is that limit, but at least 4 KiB.</summary>
     public int SegmentBytes => LogLimitBytes is { } limit ? Math.Max(limit, 4096) : 1 << 20;
 
-    public int Rounds { get; init; } = 3;
+    public int Rounds { get; init; } = Effort.Of(1, thorough: 3);
 
     public TimeSpan Round { get; init; } = TimeSpan.FromSeconds(5);
 }

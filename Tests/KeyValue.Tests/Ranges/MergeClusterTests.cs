@@ -334,7 +334,7 @@ public sealed class MergeClusterTests
         ulong merges = 0;
         int taken = 0, abandoned = 0;
         List<GroupId> gone = [];
-        for (int round = 0; round < 10; round++)
+        for (int round = 0; round < Effort.Of(4, thorough: 10) || (taken < 2 && round < 10); round++)
         {
             cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(200, 900)));
             SplitLargest(cluster, random, ref groups);

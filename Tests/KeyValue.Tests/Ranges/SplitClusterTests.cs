@@ -439,7 +439,7 @@ public sealed class SplitClusterTests
         StoreCluster cluster = Start(seed, logBytes: 1 << 13);
         var load = new AppendLoad(cluster, 5, (int)seed);
         uint groups = 1;
-        for (int round = 0; round < 12; round++)
+        for (int round = 0; round < Effort.Of(6, thorough: 12); round++)
         {
             cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(200, 900)));
             disturb(cluster, random);

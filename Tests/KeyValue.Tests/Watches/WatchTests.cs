@@ -336,7 +336,7 @@ public sealed class WatchTests
                 int next = _written.GetValueOrDefault(key) + 1;
                 await client.PutAsync(key, $"{next}");
                 _written[key] = next;
-                await Task.Delay(TimeSpan.FromMilliseconds(3), _cluster.Time);
+                await Task.Delay(TimeSpan.FromMilliseconds(Effort.Of(12, thorough: 3)), _cluster.Time);
             }
         }
     }

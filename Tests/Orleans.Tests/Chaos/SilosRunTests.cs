@@ -16,9 +16,9 @@ public sealed class SilosRunTests(ITestOutputHelper output)
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
         var command = new ChaosCommand("silos", TimeSpan.FromSeconds(Effort.Of(1, thorough: 20)), seed, Clients: 8,
-            Rate: Effort.Of(120, thorough: 300), Faults: null, Data: null);
+            Rate: Effort.Of(70, thorough: 300), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);
+        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosRun.HistoryOperations));
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));
         Assert.Contains("kill", command.Result.Faults.Keys);
     }

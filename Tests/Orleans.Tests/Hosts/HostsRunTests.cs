@@ -35,11 +35,12 @@ public sealed class HostsRunTests(ITestOutputHelper output)
     {
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
+        cuts = Effort.OneOrAll(cuts, seed);
         // A history should be complete by the end of the last cut. More load only slows the silos down.
-        int rate = cuts.Length == 1 ? Effort.Of(250, thorough: 800) : Effort.Of(70, thorough: 300);
+        int rate = Effort.Of(60, thorough: cuts.Length == 1 ? 800 : 300);
         var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, rate, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.True(command.Result!.Tally.Acknowledged >= ChaosRun.HistoryOperations);
+        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosRun.HistoryOperations));
         Assert.Equal(cuts.Order(), command.Reports.Select(cut => cut.Kind).Distinct().Order());
     }
 }

@@ -1,8 +1,13 @@
+using Orleans.Raft.Testing;
+
 namespace Orleans.Raft.Core.Tests;
 
 [Trait("Raft", "Figure 3")]
 public sealed class RandomRunTests
 {
+    /// <summary>A run that is not thorough takes every third seed of the first test.</summary>
+    private static readonly int Stride = Effort.Of(3, thorough: 1);
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -11,7 +16,7 @@ public sealed class RandomRunTests
     public void Safety_holds_and_the_cluster_recovers(int quarter)
     {
         int committed = 0, elections = 0, crashes = 0, reads = 0, leases = 0, snapshots = 0, transfers = 0, silences = 0;
-        for (ulong seed = (ulong)quarter * 50; seed < ((ulong)quarter + 1) * 50; seed++)
+        for (ulong seed = (ulong)quarter * 50; seed < ((ulong)quarter + 1) * 50; seed += (ulong)Stride)
         {
             RandomRun run = RunSeed(seed);
             committed += run.Committed;
@@ -27,8 +32,9 @@ public sealed class RandomRunTests
         string did =
             $"{committed} commits, {elections} elections, {crashes} crashes, {reads} reads, {leases} leases, "
             + $"{snapshots} snapshots, {transfers} transfers, {silences} times silent";
-        Assert.True(committed > 5_000 && elections > 150 && crashes > 300 && reads > 500 && leases > 50
-            && snapshots > 300 && transfers > 100 && silences > 500, did);
+        Assert.True(committed > 5_000 / Stride && elections > 150 / Stride && crashes > 300 / Stride
+            && reads > 500 / Stride && leases > 50 / Stride && snapshots > 300 / Stride && transfers > 100 / Stride
+            && silences > 500 / Stride, did);
     }
 
     [Theory]

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Linearizability.Tests;
@@ -42,7 +43,7 @@ public class LargeHistoryTests(ITestOutputHelper output)
     [InlineData(5, true)]
     public void One_wrong_answer_is_found(int keys, bool scans)
     {
-        for (int seed = 0; seed < 5; seed++)
+        for (int seed = 0; seed < Effort.Of(1, thorough: 5); seed++)
         {
             HistoryEntry[] entries = [.. RandomHistory.Make(new(3_000, 8, keys, 10, true,
                 scans ? HistoryShape.WithScans : HistoryShape.AllKinds), seed)];

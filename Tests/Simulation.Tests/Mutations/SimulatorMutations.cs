@@ -23,7 +23,7 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     /// How many short runs are tried first. Most bugs occur early, but many are detected only when the run ends, so a
     /// short run finds them sooner.
     /// </summary>
-    private const int ShortSeeds = 4;
+    private const int ShortSeeds = 6;
 
     public static TheoryData<string> OftenFound =>
     [
@@ -43,7 +43,7 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     {
         var options = new SimulationOptions { Bug = Enum.Parse<FaultPoint>(bug), Storage = SimulatedStorage.Disks };
         SimulationResult? found =
-            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(15) }, firstSeed: 1, ShortSeeds, workers: 1)
+            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(6) }, firstSeed: 1, ShortSeeds, workers: 1)
             ?? BugHunt.Find(options, firstSeed: 1, Seeds, workers: 1);
         Assert.True(found is not null, $"{bug} was not found by seeds 1 to {Seeds}. Look with: "
             + $"dotnet run --project Tests/Simulator -c Release -- --bug {bug} --storage disks --seeds 200");

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Testing;
 using Operation = Orleans.Raft.Linearizability.Operation;
 
 namespace Orleans.Raft.Histories;
@@ -19,6 +20,8 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
 
     /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
+
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(Effort.Of(40, thorough: 0));
 
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);
     private Task[] _running = [];
@@ -65,7 +68,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
         while (!_hasEnded)
         {
             await _load.CallAsync(store, random);
-            if (_isStarting) await Task.Delay(RestDuringStart);
+            await Task.Delay(_isStarting ? RestDuringStart : Rest);
         }
     }
 
