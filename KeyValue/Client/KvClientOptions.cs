@@ -17,9 +17,9 @@ public sealed record KvClientOptions
 
     /// <summary>
     /// The maximum total size of the operations in one batch. A larger operation is sent in a batch of its own. Default
-    /// 60 KiB.
+    /// 256 KiB.
     /// </summary>
-    public int MaxBatchBytes { get; init; } = 60 << 10;
+    public int MaxBatchBytes { get; init; } = 256 << 10;
 
     /// <summary>The maximum number of operations in one batch. Default 1,024, the same as the session window.</summary>
     public int MaxBatchOperations { get; init; } = 1024;
