@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
+using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
@@ -29,6 +30,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     private SiloNode? _node;
     private Replica? _replica;
     private IGrainTimer? _ticks;
+    private LogIndex _appliedAtTick;
     private bool _isDeactivated;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
@@ -126,7 +128,13 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
 
     private Task Tick(CancellationToken cancellationToken)
     {
-        _replica?.Tick();
+        if (_replica is not { } replica) return Task.CompletedTask;
+        replica.Tick();
+        // A follower that keeps getting entries is far from an election, and a grain timer's tick is costly.
+        LogIndex applied = replica.Status.Applied;
+        if (applied > _appliedAtTick && replica.Leader != _key.Node && !replica.IsAsleep)
+            _ticks!.Change(nodes.Options.Replica.HeartbeatInterval, nodes.Options.TickPeriod);
+        _appliedAtTick = applied;
         return Task.CompletedTask;
     }
 }

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class OpenReplicas
 {
-    private readonly SortedDictionary<GroupId, Replica> _byGroup = [];
+    private readonly Dictionary<GroupId, Replica> _byGroup = [];
     private readonly HashSet<Replica> _awake = [];
     private volatile int _count;
 
@@ -19,7 +19,7 @@ internal sealed class OpenReplicas
     public int Count => _count;
 
     /// <summary>All open replicas, sorted by group.</summary>
-    public Replica[] All => _allCopied ??= [.. _byGroup.Values];
+    public Replica[] All => _allCopied ??= [.. _byGroup.Values.OrderBy(replica => replica.Group)];
 
     /// <summary>The replicas that need ticks from the node, sorted by group.</summary>
     public Replica[] Awake => _awakeCopied ??= [.. _awake.OrderBy(replica => replica.Group)];

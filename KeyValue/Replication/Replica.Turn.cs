@@ -49,7 +49,7 @@ public sealed partial class Replica
         for (; done < inputs.Count; done++) inputs[done].Abandon(this);
         inputs.Clear();
         ReplicaSummary before = _summary;
-        _summary = Summarize();
+        UpdateSummary();
         _counters.EndTurn(before, _summary);
         if (!ReferenceEquals(before.Descriptor, State.Descriptor)) Host.Learn(State.Descriptor);
         Level.TellNode();

@@ -107,6 +107,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>The exact size of the replica's keys and values, in bytes.</summary>
     public long KeyValueBytes => _summary.KeyValueBytes;
 
+    /// <summary>The estimated size of a snapshot of its state.</summary>
+    internal long SnapshotBytes => _summary.SnapshotBytes;
+
     /// <summary>Payload bytes of the log entries it keeps in memory.</summary>
     internal long LogBytes => _summary.LogBytes;
 
@@ -273,14 +276,26 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     internal void Post(ReplicaInput input) => _inbox.Post(input);
 
+    /// <summary>Renews the summary if the turn changed it. Half of all turns only note a flush or a reply.</summary>
+    private void UpdateSummary()
+    {
+        ReplicaSummary old = _summary;
+        // The state's sizes and merges change only when it applies an entry or is replaced.
+        bool isCurrent = old.StateAt == State.LastApplied && ReferenceEquals(old.Descriptor, State.Descriptor)
+            && old.Applied == Core.LastApplied && old.Commit == Core.CommitIndex && old.LogBytes == Core.LogBytes
+            && old.Role == Core.Role && old.Term == Core.Term && old.Leader == LeaderNode
+            && old.RefusedMessages == Core.RefusedMessages + _members.Misplaced;
+        if (!isCurrent) _summary = Summarize();
+    }
+
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
-        Core.RefusedMessages + _members.Misplaced, State.Merges);
+        Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes);
 
     /// <summary>The replica's state at the end of its last turn, for other threads to read.</summary>
     internal sealed record ReplicaSummary(Role Role, Term Term, LogIndex Commit, LogIndex Applied, NodeName? Leader,
         GroupDescriptor Descriptor, long MemoryBytes, long KeyValueBytes, long LogBytes, long RefusedMessages,
-        MergeState Merges);
+        MergeState Merges, EntryId StateAt, long SnapshotBytes);
 }
 
 /// <summary>The result of <see cref="Replica.DigestAsync"/>.</summary>

@@ -20,9 +20,6 @@ internal sealed class SnapshotTaking
     // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
 
-    // The estimated size of a snapshot of the current state.
-    private long _stateBytes;
-
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
     {
         _replica = replica;
@@ -56,7 +53,7 @@ internal sealed class SnapshotTaking
         get
         {
             long logBytes = Volatile.Read(ref _logBytesApplied) - Math.Max(0, Volatile.Read(ref _logBytesAtSnapshot));
-            return new ReplicaSpace(Volatile.Read(ref _stateBytes), Volatile.Read(ref _lengthBytes), logBytes,
+            return new ReplicaSpace(_replica.SnapshotBytes, Volatile.Read(ref _lengthBytes), logBytes,
                 IsDue: logBytes >= LogBytesToCover || (_replica.Host.HasLongLogs && logBytes >= ShareToCover));
         }
     }
@@ -82,7 +79,6 @@ internal sealed class SnapshotTaking
     /// <summary>Tells the node how many log bytes the replica keeps in memory.</summary>
     public void NoteLogBytes()
     {
-        _stateBytes = _replica.State.SnapshotBytes;
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);

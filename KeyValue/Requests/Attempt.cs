@@ -22,23 +22,24 @@ public static class Attempt
     /// The work's result or exception, or <paramref name="otherwise"/> if it does not finish within
     /// <paramref name="limit"/>.
     /// </summary>
-    internal static async Task<T> WithinAsync<T>(Task<T> work, T otherwise, TimeSpan limit, TimeProvider time)
+    internal static Task<T> WithinAsync<T>(Task<T> work, T otherwise, TimeSpan limit, TimeProvider time)
     {
-        if (work.IsCompletedSuccessfully) return work.Result;
-        if (limit <= TimeSpan.Zero) return otherwise;
-        if (limit.Ticks > LongestTimerTicks) return await work;
-        var first = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using ITimer timer =
-            time.CreateTimer(_ => first.TrySetResult(otherwise), null, limit, Timeout.InfiniteTimeSpan);
-        _ = ForwardAsync(work, first);
-        return await first.Task;
+        if (work.IsCompletedSuccessfully || limit.Ticks > LongestTimerTicks) return work;
+        if (limit <= TimeSpan.Zero) return Task.FromResult(otherwise);
+        // No lock is held when this completes, so the caller may continue inline.
+        var first = new TaskCompletionSource<T>();
+        ITimer timer = time.CreateTimer(_ => first.TrySetResult(otherwise), null, limit, Timeout.InfiniteTimeSpan);
+        _ = ForwardAsync(work, first, timer);
+        return first.Task;
     }
 
-    private static async Task ForwardAsync<T>(Task<T> work, TaskCompletionSource<T> first)
+    private static async Task ForwardAsync<T>(Task<T> work, TaskCompletionSource<T> first, ITimer timer)
     {
         try
         {
-            first.TrySetResult(await work);
+            T result;
+            using (timer) result = await work;
+            first.TrySetResult(result);
         }
 #pragma warning disable CA1031 // Every exception is passed to the caller.
         catch (Exception failure)

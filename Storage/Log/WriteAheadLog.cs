@@ -16,7 +16,7 @@ internal sealed partial class WriteAheadLog : IBatchWriter
     private readonly StoreId _store;
 
     // Only the journal's turn uses these.
-    private readonly SortedDictionary<GroupId, GroupLog> _groups;
+    private readonly Dictionary<GroupId, GroupLog> _groups;
     private readonly List<LogSegment> _segments;
     private readonly List<LogSegment> _released = [];
     private LogSegment? _formationSegment;
@@ -41,7 +41,7 @@ internal sealed partial class WriteAheadLog : IBatchWriter
         _store = store;
         _batch = new LogBuffer(LogFormat.Seed(store));
         _batch.Follow(recovered.LastPage);
-        _groups = recovered.Groups;
+        _groups = new(recovered.Groups);
         _segments = recovered.Segments;
         _nextSequence = recovered.NextSequence;
         _liveBytes = _groups.Values.Sum(group => group.LiveBytes);
