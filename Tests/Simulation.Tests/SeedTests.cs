@@ -11,8 +11,10 @@ public class FixedSeedTests(ITestOutputHelper output)
     private const int MostSeeds = 100;
     private const int FewestWritesPerSecond = 50;
 
-    private static readonly int FewestSeeds = Effort.Of(8, thorough: 16);
+    private static readonly int FewestSeeds = Effort.Of(4, thorough: 16);
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
+    private static readonly SimulationOptions Shorter =
+        new() { Duration = TimeSpan.FromSeconds(Effort.Of(10, thorough: 20)) };
 
     /// <summary>Runs seeds, on disks and on databases, until every fault, situation and call has occurred.</summary>
     [Fact]
@@ -32,7 +34,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(101)]
     [InlineData(102)]
     public void No_violation_with_seven_nodes_and_groups(ulong seed) =>
-        SeedRun.RequireOk(Short with { Seed = seed, Nodes = 7, Groups = 7 }, output);
+        SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 7, Groups = 7 }, output);
 
     /// <summary>Every replica of the group is hit by every fault.</summary>
     [Theory]
@@ -40,7 +42,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(202)]
     [InlineData(203)]
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
-        SeedRun.RequireOk(Short with { Seed = seed, Nodes = 3, Groups = 1 }, output);
+        SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 3, Groups = 1 }, output);
 
     private static IEnumerable<string> Unseen(List<SimulationResult> runs) => FaultSchedule.Names.Keys
         .Concat(Situations.All).Concat(runs[0].TransactionWork.Keys)

@@ -1,5 +1,4 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.AdministrationStatus;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -84,7 +83,7 @@ public sealed class MergeProcessTests
     public void A_source_is_never_both_taken_over_and_thawed_and_every_merge_ends(double loss)
     {
         int taken = 0, thawed = 0, failedWrites = 0;
-        for (int seed = 0; seed < Effort.Of(80, thorough: 200); seed++)
+        for (int seed = 0; seed < 200; seed++)
         {
             MergeWorld world = Trouble(seed, loss);
             if (world.Target.HasTaken) taken++;

@@ -105,7 +105,6 @@ public class MitStoreSnapshotTests(ITestOutputHelper output)
             Workload = SuiteWorkload.RandomKeys,
             Nodes = 7,
             Clients = 15,
-            Rounds = 3,
             Round = Seconds(10),
             IsUnreliable = true,
             HasRestarts = true,

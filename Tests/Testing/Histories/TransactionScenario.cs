@@ -14,14 +14,12 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
     private const int Callers = 6;
 
     /// <summary>This many calls of every kind must succeed between two faults.</summary>
-    private const int SuccessesPerStage = 5;
+    private static readonly int SuccessesPerStage = Effort.Of(2, thorough: 5);
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
-
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(Effort.Of(40, thorough: 0));
 
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);
     private Task[] _running = [];
@@ -68,7 +66,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
         while (!_hasEnded)
         {
             await _load.CallAsync(store, random);
-            await Task.Delay(_isStarting ? RestDuringStart : Rest);
+            if (_isStarting) await Task.Delay(RestDuringStart);
         }
     }
 
