@@ -134,7 +134,8 @@ public sealed partial class EmbeddedCluster
             // Stop the partly started node. Otherwise it would count as up and could not be started again.
             await StopNodeAsync(node);
             if (failure is TimeoutException)
-                throw new UnavailableException($"{name} was not let in within {FormationTimeout.TotalSeconds:F0} s, and "
+                throw new UnavailableException(
+                    $"{name} could not join within {FormationTimeout.TotalSeconds:F0} s, and "
                     + "was stopped again: the meta group may have no leader. Try again when most of its nodes are up.");
             if (failure is IOException or FormationException || node.Refusal is not null)
                 throw Refuse(_folders.Failed(name, failure) with { HasRemains = opened.Record is not null });

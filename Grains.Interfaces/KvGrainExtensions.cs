@@ -48,7 +48,7 @@ public static class KvGrainExtensions
             await Task.Delay(Random.Shared.Next(attempt));
         }
         throw new KvGrainException("Conflict",
-            $"Others wrote to the same keys in each of {MaxAttempts} attempts; nothing was written.");
+            $"All {MaxAttempts} attempts conflicted with other writes to the same keys; nothing was written.");
     }
 
     /// <summary>

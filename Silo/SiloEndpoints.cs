@@ -52,11 +52,12 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
         }
         catch (SocketException failure)
         {
-            throw new ArgumentException($"{SiloSettings.Section}:Address (--address) is '{address}', which has no address "
+            throw new ArgumentException(
+                $"{SiloSettings.Section}:Address (--address) is '{address}', which cannot be resolved "
                 + $"({failure.Message}); write an IP address or a name that resolves.", failure);
         }
         return new LocalMachine().ChooseAddress(found)
-            ?? throw new ArgumentException($"{SiloSettings.Section}:Address (--address) is '{address}', which has no "
-                + "address; write an IP address or a name that resolves.");
+            ?? throw new ArgumentException($"{SiloSettings.Section}:Address (--address) is '{address}', which resolves "
+                + "to no IP address; write an IP address or a name that resolves.");
     }
 }

@@ -52,7 +52,8 @@ internal sealed class EtcdClient : IDisposable
                 if (isLeader || target == EtcdTarget.All) used.Add(endpoint);
             }
             if (used.Count == 0)
-                throw new EtcdException(-1, $"None of {string.Join(", ", endpoints)} leads; name all members.");
+                throw new EtcdException(-1,
+                    $"None of {string.Join(", ", endpoints)} is the etcd leader; name all members.");
             for (int number = 0; number < connections; number++)
                 made.AddRange(used.Select(endpoint => new EtcdConnection(endpoint)));
             foreach (EtcdConnection connection in made) await connection.StatusAsync(buffer, cancellationToken);

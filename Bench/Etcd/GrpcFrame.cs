@@ -26,7 +26,7 @@ internal static class GrpcFrame
             throw new InvalidDataException("A gRPC answer is compressed, although compression was not requested.");
         uint length = BinaryPrimitives.ReadUInt32BigEndian(framed[1..]);
         if (length != (uint)(framed.Length - HeaderBytes))
-            throw new InvalidDataException($"A gRPC answer announces {length} bytes and has "
+            throw new InvalidDataException($"A gRPC answer announces {length} bytes but has "
                 + $"{framed.Length - HeaderBytes}.");
         return framed[HeaderBytes..];
     }

@@ -10,7 +10,8 @@ internal sealed class MarkdownTable(params string[] headings)
     public void Add(params string[] cells)
     {
         if (cells.Length != headings.Length)
-            throw new ArgumentException($"{cells.Length} cells for {headings.Length} headings.", nameof(cells));
+            throw new ArgumentException(
+                $"The row has {cells.Length} cells, but the table has {headings.Length} columns.", nameof(cells));
         _rows.Add([.. cells.Select(cell => cell.Replace("|", "\\|", StringComparison.Ordinal))]);
     }
 

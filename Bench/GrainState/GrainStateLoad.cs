@@ -85,7 +85,7 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
         catch (InvalidOperationException failure)
         {
             throw new BenchException($"PostgreSQL does not start in {_data.Path}: {failure.Message.TrimEnd()} "
-                + "Its user must be able to enter that directory; --data names another.");
+                + "Its user must be able to enter that directory; use --data to choose another.");
         }
         using var schema = new StreamReader(typeof(GrainStateLoad).Assembly.GetManifestResourceStream("orleans.sql")!);
         // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,

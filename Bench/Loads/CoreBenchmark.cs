@@ -87,7 +87,7 @@ internal sealed class CoreBenchmark
             for (int number = 0; number < entriesPerBatch; number++)
             {
                 ProposeOutcome outcome = leader.Propose(_payloads[next++ % PayloadCount], _now, out _);
-                Invariant.Require(outcome == ProposeOutcome.Appended, $"the leader answered {outcome}");
+                Invariant.Require(outcome == ProposeOutcome.Appended, $"the leader refused a proposal: {outcome}");
             }
             DeliverAll();
             Invariant.Require(leader.CommitIndex == leader.LastEntry.Index, "a proposed entry is not committed");

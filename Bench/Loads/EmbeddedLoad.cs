@@ -85,7 +85,7 @@ internal sealed class EmbeddedLoad : IAsyncDisposable
         ReadOnlyMemory<byte>? found =
             await store.GetAsync(key, new ReadOptions(Consistency: consistency), cancellationToken);
         if (found?.Length != length)
-            throw new InvalidDataException($"A value of {length} bytes was written, "
-                + $"{found?.Length.ToString() ?? "none"} found.");
+            throw new InvalidDataException($"A value of {length} bytes was written, but a read returned "
+                + $"{found?.Length.ToString() ?? "no"} bytes.");
     }
 }

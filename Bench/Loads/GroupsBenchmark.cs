@@ -45,7 +45,7 @@ internal static class GroupsBenchmark
             ChildResult child = await ChildProcess.RunAsync(info, "", timeout, cancellationToken);
             return child.Lines is [.., var last] && JsonSerializer.Deserialize<GroupsResult>(last) is { } read
                 ? read
-                : throw new BenchException("The step reported nothing.");
+                : throw new BenchException("The benchmark's child process printed no result.");
         }
     }
 

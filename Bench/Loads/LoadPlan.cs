@@ -17,7 +17,7 @@ internal sealed record LoadPlan(int Clients, TimeSpan Duration, TimeSpan WarmUp,
     {
         if (length == ValueBytes) return;
         throw new InvalidDataException(
-            $"A value of {ValueBytes} bytes was written, {length?.ToString() ?? "none"} found.");
+            $"A value of {ValueBytes} bytes was written, but a read returned {length?.ToString() ?? "no"} bytes.");
     }
 }
 

@@ -86,7 +86,7 @@ internal static class MemoryBenchmark
         ChildResult child = await ChildProcess.RunAsync(info, "", s_stepTimeout, cancellationToken);
         StepReport report = child.Lines is [.., var last] && JsonSerializer.Deserialize<StepReport>(last) is { } read
             ? read
-            : throw new BenchException($"The step {step} reported nothing.");
+            : throw new BenchException($"The child process for step {step} printed no result.");
         return (report, child.FirstLineAfter!.Value);
     }
 

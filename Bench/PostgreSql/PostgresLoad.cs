@@ -93,7 +93,7 @@ internal sealed class PostgresLoad : IAsyncDisposable
         {
             throw new BenchException($"PostgreSQL does not start in {Path.GetFullPath(parentDirectory)}: "
                 + $"{failure.Message.TrimEnd()} Under root it runs as the user postgres, who must be able to enter "
-                + "that directory; --data names another.");
+                + "that directory; use --data to choose another.");
         }
     }
 

@@ -102,6 +102,6 @@ internal sealed class ClusterConnection : IStoreConnection
 
 internal static partial class ConnectionLog
 {
-    [LoggerMessage(80, LogLevel.Debug, "An attempt failed: {Why}")]
+    [LoggerMessage(80, LogLevel.Debug, "An attempt to call the cluster failed: {Why}")]
     public static partial void Failed(ILogger logger, string why);
 }

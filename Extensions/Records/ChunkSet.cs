@@ -22,7 +22,9 @@ internal sealed record ChunkSet(Guid Id, int ValueBytes, int ChunkBytes)
     public static ChunkSet Read(BinaryReader reader)
     {
         var chunks = new ChunkSet(reader.ReadGuid(), reader.ReadInt32(), reader.ReadInt32());
-        return chunks is { ValueBytes: > 0, ChunkBytes: > 0 } ? chunks : throw new FormatException("Invalid sizes.");
+        return chunks is { ValueBytes: > 0, ChunkBytes: > 0 }
+            ? chunks
+            : throw new FormatException("The value size and chunk size of a chunked value must be positive.");
     }
 
     public void Write(BinaryWriter writer)

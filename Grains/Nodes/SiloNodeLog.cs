@@ -11,7 +11,7 @@ internal static partial class SiloNodeLog
     [LoggerMessage(58, LogLevel.Information, "{Node}: is still opening its replicas of {Groups}")]
     public static partial void Opening(ILogger logger, NodeName node, string groups);
 
-    [LoggerMessage(54, LogLevel.Information, "{Node}: hands over its leadership")]
+    [LoggerMessage(54, LogLevel.Information, "{Node}: handing over the leadership of its groups")]
     public static partial void HandsOver(ILogger logger, NodeName node);
 
     [LoggerMessage(53, LogLevel.Critical, "{Node}: cannot serve: {Why}")]

@@ -20,9 +20,10 @@ public sealed class OrleansRaftOptions
     public bool Joins { get; set; }
 
     /// <summary>
-    /// Nodes whose storage any silo can open with <see cref="OpenStorage"/>. The silos share the slots among them, and
-    /// a slot whose silo dies continues on another silo. This needs grain storage named <see cref="SlotStorage"/>, and
-    /// every silo of the Orleans cluster must take part in the store. Default null: the silo itself is the node.
+    /// The store's slots. A slot is a node that is not tied to one silo: its data is in shared storage, such as a
+    /// database, which any silo can open with <see cref="OpenStorage"/>. Each slot runs on one silo at a time, and
+    /// moves to another if that silo dies. Slots need grain storage named <see cref="SlotStorage"/>, and every silo of
+    /// the Orleans cluster must take part in the store. Default null: the silo itself is the node.
     /// </summary>
     public IReadOnlyList<SlotOptions>? Slots { get; set; }
 

@@ -8,7 +8,7 @@ internal static partial class SlotLog
     [LoggerMessage(123, LogLevel.Information, "{Silo}: hosts {Slot}")]
     public static partial void Hosts(ILogger logger, string silo, NodeName slot);
 
-    [LoggerMessage(124, LogLevel.Information, "{Silo}: stops {Slot}, which {Holder} holds now")]
+    [LoggerMessage(124, LogLevel.Information, "{Silo}: stops {Slot}, because that slot is now assigned to {Holder}")]
     public static partial void Ends(ILogger logger, string silo, NodeName slot, string holder);
 
     [LoggerMessage(125, LogLevel.Information, "{Silo}: releases {Slot}")]

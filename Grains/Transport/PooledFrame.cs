@@ -62,7 +62,8 @@ internal sealed class PooledFrame
             field.EnsureWireType(WireType.LengthPrefixed);
             ReferenceCodec.MarkValueField(reader.Session);
             uint length = reader.ReadVarUInt32();
-            if (length > reader.Length) throw new InvalidDataException("A frame is longer than its message.");
+            if (length > reader.Length)
+                throw new InvalidDataException("A frame's declared length exceeds the message that carries it.");
             var frame = new PooledFrame((int)length);
             reader.ReadBytes(frame.Bytes);
             return frame;

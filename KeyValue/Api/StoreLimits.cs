@@ -118,7 +118,8 @@ public sealed record StoreLimits
             ScanPageBytes = Int(ref reader),
             SessionTimeoutMilliseconds = Long(ref reader),
         };
-        if (!reader.IsAtEnd) throw new InvalidDataException("The store's limits have bytes after their end.");
+        if (!reader.IsAtEnd)
+            throw new InvalidDataException("The store's encoded limits have unexpected trailing bytes.");
         IReadOnlyList<string> problems = limits.Validate();
         if (problems.Count > 0)
             throw new InvalidDataException($"The store's limits are invalid: {string.Join(' ', problems)}");

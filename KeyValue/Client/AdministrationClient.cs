@@ -43,7 +43,8 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
     }
 
     private static UnavailableException NoAnswer(AdministrationRequest request) => new(request is RecoverRequest
-        ? "No node that has its data answered. Ask a silo of version 0.2.0 or later that runs such a node."
+        ? "No node that still has its data answered. Ask a silo of version 0.2.0 or later that runs such a node."
         : "The cluster's controller did not answer: the meta group has no leader, or it cannot be reached. Check " +
-            "that most of the nodes of g0 are up; groups go on without it. If they are lost, see 'help recover'.");
+            "that most of the nodes of g0 are up; the other groups keep working without the controller. "
+            + "If those nodes are lost, see 'help recover'.");
 }

@@ -36,7 +36,7 @@ public sealed partial class KvClient
                 if (isLocked) await WaitForLockAsync(lockWaits++, deadline);
                 else if (position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
                 if (Now >= deadline)
-                    throw new UnavailableException("Nobody could serve the scan before its deadline "
+                    throw new UnavailableException("No replica could serve the scan before its deadline "
                         + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");
                 continue;
             }

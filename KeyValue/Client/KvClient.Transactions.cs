@@ -134,7 +134,9 @@ public sealed partial class KvClient
             // Take the key from the encoded transaction, because the caller may have reused its buffers by now.
             List<TransactionCondition> conditions = TransactionContent.Of(transaction, Limits).Conditions;
             int place = answer.Version.Condition;
-            Invariant.Require(place < conditions.Count, $"condition {place} of {conditions.Count} did not hold");
+            Invariant.Require(place < conditions.Count,
+                $"the group reported that the condition at index {place} failed, "
+                + $"but there are only {conditions.Count}");
             return new TransactionResult(
                 new TransactionConflict(place, conditions[place].Key, answer.Version.Version), []);
         }

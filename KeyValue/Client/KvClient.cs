@@ -362,6 +362,6 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         Consistency.Linearizable => RequestKind.LinearizableRead,
         Consistency.Lease => RequestKind.LeaseRead,
         Consistency.Stale => RequestKind.StaleRead,
-        _ => throw new KeyValueArgumentException("BadArgument", $"There is no consistency {consistency}."),
+        _ => throw new KeyValueArgumentException("BadArgument", $"{consistency} is not a valid consistency level."),
     };
 }

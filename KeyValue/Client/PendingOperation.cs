@@ -101,7 +101,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     {
         if (isWrite && (IsSent || MayBeApplied)) Fail(new OutcomeUnknownException("No answer before the deadline "
             + $"({why}); the write may or may not be applied. Read before writing again."));
-        else Fail(new UnavailableException($"Nobody could serve the call before its deadline ({why}); nothing was "
+        else Fail(new UnavailableException($"No replica could serve the call before its deadline ({why}); nothing was "
             + "changed. See `status` for which nodes are up, and try again."));
     }
 }

@@ -60,7 +60,8 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         if (Answer.Status != AnswerStatus.Conflict) return null;
         int place = Answer.Version.Condition;
         Invariant.Require(
-            place < _conditionPlaces.Count, $"condition {place} of {_conditionPlaces.Count} did not hold");
+            place < _conditionPlaces.Count,
+            $"the group reported that the condition at index {place} failed, but it got only {_conditionPlaces.Count}");
         return new TransactionConflict(_conditionPlaces[place], Content.Conditions[place].Key, Answer.Version.Version);
     }
 

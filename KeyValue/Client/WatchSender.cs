@@ -63,7 +63,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
         {
             GroupReplyStatus.Answered => (WatchReply.Decode(reply.Answers.Span), false),
             GroupReplyStatus.Malformed => throw new UpgradeNeededException(
-                $"{FeatureLevel.Refusal("A watch")}; the node that was asked runs an older one."),
+                $"{FeatureLevel.Refusal("A watch")}, but the node that received the request runs an older version."),
             _ => (null, reply.IsRedirect),
         };
     }

@@ -36,7 +36,7 @@ public ref struct AnswerBatchReader
 
     /// <summary>The value in a Value, Mismatch or Row answer.</summary>
     public readonly ReadOnlySpan<byte> Value =>
-        HasValue ? _content : throw new InvalidOperationException($"{Status} carries no value.");
+        HasValue ? _content : throw new InvalidOperationException($"This {Status} answer has no value.");
 
     /// <summary>The new session in a SessionOpened answer.</summary>
     public readonly SessionId Session => Require(AnswerStatus.SessionOpened) ? new SessionId(_number) : default;
@@ -141,7 +141,8 @@ public ref struct AnswerBatchReader
     }
 
     internal static InvalidDataException Malformed() => new(
-        "The bytes are not a batch of answers of this version. The sender may run a newer version: upgrade this side.");
+        "The bytes are not a batch of answers that this version can read. "
+        + "The sender may run a newer version: upgrade this program.");
 }
 
 /// <summary>Reads the rows of one page.</summary>

@@ -30,7 +30,8 @@ public sealed class AnswerBatchWriter
     /// <exception cref="ArgumentException">Answers with this status need a payload.</exception>
     public void Add(AnswerStatus status)
     {
-        if (!IsPlain(status)) throw new ArgumentException($"{status} carries more than a status.", nameof(status));
+        if (!IsPlain(status))
+            throw new ArgumentException($"An answer with status {status} needs a payload.", nameof(status));
         _buffer.Byte((byte)status);
         Count++;
     }

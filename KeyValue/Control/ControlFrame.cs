@@ -76,7 +76,8 @@ internal static partial class ControlFrame
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
-            throw new InvalidOperationException($"A control frame of {buffer.Length} bytes; at most {MaxBytes} fit.");
+            throw new InvalidOperationException(
+                $"The control frame has {buffer.Length} bytes; at most {MaxBytes} are allowed.");
         buffer.PatchUInt32(4, Crc32C.Compute(buffer.Written[CheckedFrom..]));
         return buffer.ToArray();
     }

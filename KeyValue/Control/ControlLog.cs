@@ -5,7 +5,8 @@ namespace Orleans.Raft.KeyValue;
 
 internal static partial class ControlLog
 {
-    [LoggerMessage(90, LogLevel.Information, "{Node}: controls the cluster in {Term}, {Rows} rows read")]
+    [LoggerMessage(90, LogLevel.Information,
+        "{Node}: controls the cluster in {Term}; loaded {Rows} rows from the meta group")]
     public static partial void TookOver(ILogger logger, NodeName node, Term term, int rows);
 
     [LoggerMessage(91, LogLevel.Information, "{Node}: {Decision}")]

@@ -60,7 +60,7 @@ internal sealed partial class MetaRegistry
     public MergeEntry BeginMerge(GroupId source, GroupId target, bool isAsked, string reason)
     {
         Invariant.Require(MergeOf(source) is null && MergeOf(target) is null && source != target,
-            $"{source} and {target} cannot be merged: one of them is part of a merge");
+            $"{source} and {target} cannot be merged: they are the same group, or one is part of another merge");
         ulong range = _groups[source].Descriptor.RangeVersion;
         var entry = new MergeEntry(new PlannedMerge(new MergeId(NextMerge), source, target, range, isAsked, reason));
         NextMerge++;

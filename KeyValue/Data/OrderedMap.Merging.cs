@@ -26,7 +26,7 @@ public sealed partial class OrderedMap
         (OrderedMap left, OrderedMap right) = isAbove ? (this, other) : (other, this);
         byte[] separator = right.KeyAt(0);
         Invariant.Require(left.KeyAt(left.Count - 1).AsSpan().SequenceCompareTo(separator) < 0,
-            "the keys of maps that are merged overlap");
+            "cannot merge two maps whose key ranges overlap");
         _nodes += other._nodes;
         Merged merged = MergeTrees(left._root, HeightOf(left._root), right._root, HeightOf(right._root), separator);
         if (merged.Second is null)

@@ -144,8 +144,8 @@ internal sealed class ClusterFormation(
         }
         FormationPlan theirs = FormationPlan.Decode(hello.Plan);
         if (!theirs.Nodes.Contains(hello.From))
-            throw new FormationException($"{hello.From} says hello with a plan for {string.Join(", ", theirs.Nodes)} "
-                + "only.");
+            throw new FormationException($"{hello.From} is missing from its own formation plan, which lists "
+                + $"only {string.Join(", ", theirs.Nodes)}.");
         // Regular hellos go only to the nodes in this node's plan. The sender is not among them but its plan names this
         // node, so answer it here.
         if (!plan.Nodes.Contains(hello.From) && theirs.Nodes.Contains(self)) SayHello([hello.From]);

@@ -22,7 +22,9 @@ internal static class FormationCodec
     public static int ReadCount(BinaryReader reader)
     {
         int count = reader.ReadInt32();
-        return count is >= 0 and <= MaxItems ? count : throw new InvalidDataException($"a count of {count}");
+        return count is >= 0 and <= MaxItems
+            ? count
+            : throw new InvalidDataException($"a count of {count} is out of range");
     }
 
     /// <summary>Reads a flag; any byte but 0 and 1 is refused.</summary>
@@ -30,7 +32,7 @@ internal static class FormationCodec
     {
         0 => false,
         1 => true,
-        byte other => throw new InvalidDataException($"a flag of {other}"),
+        byte other => throw new InvalidDataException($"a flag has the value {other} instead of 0 or 1"),
     };
 
     public static void WriteBlock(BinaryWriter writer, ReadOnlySpan<byte> block)
@@ -45,7 +47,8 @@ internal static class FormationCodec
     public static byte[] ReadBlock(BinaryReader reader)
     {
         int length = reader.ReadInt32();
-        if (length < 0 || length > MaxBlockBytes) throw new InvalidDataException($"a block of {length} bytes");
+        if (length < 0 || length > MaxBlockBytes)
+            throw new InvalidDataException($"a block has an invalid length of {length} bytes");
         return ReadBytes(reader, length);
     }
 

@@ -71,7 +71,8 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
     {
         using BinaryReader reader = FormationCodec.Open(body);
         byte version = reader.ReadByte();
-        if (version != Version) throw new InvalidDataException($"version {version} (understood: {Version})");
+        if (version != Version)
+            throw new InvalidDataException($"it has version {version}, but this program understands version {Version}");
         byte kind = reader.ReadByte();
         var from = new NodeName(FormationCodec.ReadText(reader));
         var store = new StoreId(FormationCodec.ReadGuid(reader));
@@ -84,7 +85,7 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
             5 => new FolderAnswer(from, store, reader.ReadUInt64(), reader.ReadUInt64(),
                 FormationCodec.ReadFlag(reader)),
             6 => new FolderExpelled(from, store, new StoreId(FormationCodec.ReadGuid(reader))),
-            _ => throw new InvalidDataException($"unknown kind {kind}"),
+            _ => throw new InvalidDataException($"it is a message of unknown kind {kind}"),
         };
         FormationCodec.RequireEnd(reader);
         return message;

@@ -119,7 +119,9 @@ public sealed record FormationRecord(
         if (meta is not null && (meta.Group != GroupId.Meta || meta.Replicas.Count == 0))
             throw new FormationException($"The formation record names {meta.Group} as the meta group.");
         if (version == VersionWithMembers && members.SequenceEqual(nodes))
-            throw new FormationException("The formation record has a member list that only repeats its founders.");
+            throw new FormationException(
+                "The formation record is malformed: it has a separate member list that is identical to its "
+                + "list of founding nodes.");
         (IReadOnlyList<GroupDescriptor> groups, StoreLimits limits) = FormationPlan.DecodeRanges(reader);
         return new FormationRecord(cluster, nodes, groups, limits)
         {

@@ -64,7 +64,8 @@ public sealed class ClusterImage : IAsyncDisposable
             catch (UnavailableException failure)
             {
                 if (client.Now >= deadline)
-                    throw new UnavailableException($"The groups could not be read at one moment ({failure.Message}). "
+                    throw new UnavailableException(
+                        $"Could not read all groups at one point in time ({failure.Message}). "
                         + "See `status`, and try again, from a machine near the nodes.");
             }
             await Task.Delay(AttemptPause, client.Time, cancellationToken);

@@ -60,7 +60,8 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
         var directory = new NodeDirectory(nodes);
         if (directory.StoreOf(node.Name) != node.Storage.StoreId)
             throw new ArgumentException(
-                $"{node.Name} with its store is not among {string.Join(", ", nodes)}.", nameof(nodes));
+                $"The node list omits {node.Name} or gives it the wrong store id: "
+                + $"{string.Join(", ", nodes)}.", nameof(nodes));
         ValueTask writing;
         FormationRecord record;
         lock (nodeLock)

@@ -59,7 +59,8 @@ internal sealed class TransactionResolver(StoreNode host, IControlNode node, Tim
         Step[][] finishes = Array.ConvertAll(records, record =>
         {
             List<KeyBounds> parts = [];
-            Invariant.Require(KeyBounds.TryReadAll(record.Parts, limits, parts), $"{record.Id} has malformed parts");
+            Invariant.Require(KeyBounds.TryReadAll(record.Parts, limits, parts),
+                $"the record of transaction {record.Id} has a malformed list of key ranges");
             return parts.SelectMany(bounds => Finishes(record.Id, bounds, isCommitted: true)).ToArray();
         });
         await SendAsync(finishes.SelectMany(steps => steps));

@@ -30,10 +30,11 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
         var observer = new ReplicaRewrite();
         var hardState = new HardState(last.Term, ReplicaId.None, last.Index);
         storage.Submit(new PersistRequest(1, hardState, last, default), observer);
-        // Reopening the replica waits for the write to finish. Waiting for the observer instead would hang if the node
-        // stopped.
+        // Wait for the write above by reopening the replica: storage finishes earlier writes before it opens a replica.
+        // Waiting for the observer's callback instead could hang, because it may never be called if the node stops.
         if ((await node.OpenReplicaAsync(revival.Group, id)).Recovered.Snapshot != file)
-            throw new IOException(observer._failure?.Message ?? $"{revival.Group} was opened during its recovery.");
+            throw new IOException(observer._failure?.Message
+                ?? $"The recovered state of {revival.Group} was not saved, because its replica was reopened.");
     }
 
     void IPersistenceObserver.Persisted(ulong number) { }

@@ -100,7 +100,7 @@ internal sealed class DigestExchange(Replica replica)
         {
             Send(MostSends);
             throw new ReplicaStoppedException(
-                $"its data differs from that of the other replicas at {Index}; the group replaces it");
+                $"its data differs from that of the other replicas at {Index}; the group will replace this replica");
         }
     }
 

@@ -97,7 +97,8 @@ public sealed partial class Replica
         if (_members.VoterOn(target) is not { } replica) return TransferStatus.UnknownTarget;
         if (replica == Id) return TransferStatus.LeadsAlready;
         Invariant.Require(Core.TransferLeadership(replica, Now),
-            $"the leader of {Group} does not know {replica}, which is placed on {target}");
+            $"cannot transfer the leadership of {Group} to {replica} on {target}: "
+            + $"the leader does not know {replica} as a voter");
         return TransferStatus.Started;
     }
 

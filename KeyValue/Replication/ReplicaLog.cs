@@ -36,7 +36,7 @@ internal static partial class ReplicaLog
         string reason);
 
     [LoggerMessage(27, LogLevel.Error,
-        "{Node} {Group} {Replica}: no snapshot at {Last}: {Problem}; next try in {Wait}: {Reason}")]
+        "{Node} {Group} {Replica}: could not take a snapshot at {Last}: {Problem}; next try in {Wait}: {Reason}")]
     public static partial void SnapshotNotWritten(ILogger logger, NodeName node, GroupId group, ReplicaId replica,
         EntryId last, string problem, TimeSpan wait, string reason);
 

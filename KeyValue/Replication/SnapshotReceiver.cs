@@ -52,7 +52,7 @@ internal sealed class SnapshotReceiver(Replica replica)
     public GroupState Adopt(EntryId snapshot)
     {
         Invariant.Require(_receiving is { State: not null } && _receiving.Snapshot == snapshot,
-            $"{replica.Group} {replica.Id}: no state for snapshot {snapshot}");
+            $"{replica.Group} {replica.Id}: cannot install snapshot {snapshot}, which has not been fully received");
         GroupState state = _receiving.State;
         replica.Snapshots.Taking.NoteInstalled(_receiving.TotalBytes);
         _trouble.Forget();

@@ -17,10 +17,10 @@ public sealed class RangeMap
         _groups = [.. groups];
         Array.Sort(_groups, (a, b) => a.Start.AsSpan().SequenceCompareTo(b.Start));
         Invariant.Require(_groups.Length > 0 && _groups[0].Start.Length == 0 && _groups[^1].End.Length == 0,
-            "the ranges do not cover all keys");
+            "the groups' ranges do not cover all keys");
         for (int i = 1; i < _groups.Length; i++)
             Invariant.Require(_groups[i].Start.AsSpan().SequenceEqual(_groups[i - 1].End),
-                $"{_groups[i - 1].Group} and {_groups[i].Group} overlap or leave a gap");
+                $"the key ranges of {_groups[i - 1].Group} and {_groups[i].Group} overlap or leave a gap");
     }
 
     /// <summary>In key order.</summary>

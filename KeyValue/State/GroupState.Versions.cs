@@ -28,7 +28,8 @@ public sealed partial class GroupState
     private void ApplyLevel(in LogEntry entry)
     {
         FeatureLevel? level = FeatureLevel.Decode(entry.Payload.Span);
-        Invariant.Require(level is not null, $"{Descriptor.Group}: {entry} is not a valid feature level.");
+        Invariant.Require(level is not null,
+            $"{Descriptor.Group}: entry {entry} does not contain a valid feature level.");
         Invariant.Require(level.WhyUnknown is null, $"{Descriptor.Group} {level.WhyUnknown}");
         // A frozen group's encoded content must not change while it is being sent. The leader proposes the level again
         // later.

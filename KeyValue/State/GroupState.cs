@@ -114,9 +114,9 @@ public sealed partial class GroupState
     internal EntryEffects Apply(in LogEntry entry, AnswerBatchWriter? answers, RowChanges? changes)
     {
         Invariant.Require(entry.Index == LastApplied.Index.Next() && entry.Term >= LastApplied.Term,
-            $"{Descriptor.Group}: {entry} does not follow {LastApplied}.");
+            $"{Descriptor.Group}: entry {entry} does not follow the last applied entry, {LastApplied}.");
         Invariant.Require(entry.Kind is >= EntryKind.NoOp and <= EntryKind.Level,
-            $"{Descriptor.Group}: {entry} is of a kind that this program does not know; it needs a newer one.");
+            $"{Descriptor.Group}: entry {entry} is of a kind that this program does not know; upgrade this node.");
         EntryEffects effects = default;
         changes?.Begin(entry.Payload);
         _changes = changes;
@@ -156,7 +156,7 @@ public sealed partial class GroupState
     private void ApplyConfiguration(in LogEntry entry)
     {
         bool decoded = Configuration.TryDecode(entry.Payload.Span, out Configuration configuration);
-        Invariant.Require(decoded, $"{Descriptor.Group}: {entry} is not a configuration.");
+        Invariant.Require(decoded, $"{Descriptor.Group}: entry {entry} does not contain a valid configuration.");
         Change(Descriptor.With(configuration));
     }
 
@@ -214,7 +214,8 @@ public sealed partial class GroupState
         else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version);
         else if (outcome.Status == AnswerStatus.Aborted) answers.AddAborted(outcome.Version.Version);
         else if (outcome.Status != AnswerStatus.Mismatch) answers.Add(outcome.Status);
-        // The reply has no room for the value. A retry gets the real answer, whether or not the session recorded it.
+        // A Mismatch answer includes the key's current value. If the reply is already full, answer Busy so that the
+        // client retries. The retry gets the answer that the session recorded or, if there is none, is evaluated again.
         else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
         else answers.AddMismatch(outcome.Value);
     }

@@ -65,7 +65,7 @@ public sealed partial class GroupStateDecoder
         IncomingMerge incoming = merges.Incoming!;
         long soFar = _parts.Sum(part => (long)part.Length);
         if (length is 0 or > MergeContent.MaxChunkBytes || length > incoming.TotalBytes - soFar)
-            throw Malformed($"a part of a merge claims {length} bytes");
+            throw Malformed($"a part of its merge state has an invalid length of {length} bytes");
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> part)) return false;
         _parts.Add(part.ToArray());
         _partsLeft--;

@@ -23,7 +23,7 @@ public sealed partial class GroupStateDecoder
         var reader = new ByteReader(bytes);
         if (!reader.TryUInt32(out uint length)) return false;
         if (length > (long)_limits.MaxBatchBytes + _limits.MaxKeyBytes + (2 * TransactionStep.OverheadBytes))
-            throw Malformed($"a transaction claims {length} bytes");
+            throw Malformed($"a transaction has an invalid length of {length} bytes");
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> content)) return false;
         GroupState state = _state!.State;
         OpenTransaction open =

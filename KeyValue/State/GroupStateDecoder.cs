@@ -98,7 +98,8 @@ public sealed partial class GroupStateDecoder
         reader.TryUInt32(out uint version);
         _format = SnapshotFormat.Of(version);
         reader.TryUInt32(out uint length);
-        if (length > SnapshotFormat.MaxHeadBytes) throw Malformed($"its head claims {length} bytes");
+        if (length > SnapshotFormat.MaxHeadBytes)
+            throw Malformed($"its header has an invalid length of {length} bytes");
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> head)) return false;
         ReadHead(head);
         count = SnapshotFormat.PreambleBytes + (int)length;
@@ -118,11 +119,11 @@ public sealed partial class GroupStateDecoder
         List<(GroupId Group, uint Newest)> forgotten = ReadForgotten(ref reader);
         MergeState merges = ReadMerges(ref reader);
         (FeatureLevel level, ulong lastVersion) = ReadLevel(ref reader);
-        if (!read || !reader.IsAtEnd) throw Malformed("its head has the wrong length");
+        if (!read || !reader.IsAtEnd) throw Malformed("its header has the wrong length");
         if (StoreLimits.Decode(limits) != _limits)
             throw Malformed("it was made under other limits than those this cluster was formed with");
         if (time > long.MaxValue || nextSession == 0 || _sessionsLeft > (uint)_limits.MaxSessions)
-            throw Malformed("a number in its head is out of bounds");
+            throw Malformed("a number in its header is out of bounds");
         _state = new GroupState.Restoration(GroupDescriptor.Decode(descriptor), _limits,
             new EntryId(new Term(term), new LogIndex(index)), (long)time, nextSession, Faults);
         foreach ((GroupId group, uint newest) in forgotten) _state.Forget(group, newest);
@@ -205,7 +206,7 @@ public sealed partial class GroupStateDecoder
             && length <= (uint)_limits.MaxValueBytes
             && _session!.KeptBytes + length <= _limits.SessionAnswerBytes
             && offset <= ulong.MaxValue - _session.First && version <= _state!.LastVersion && detail <= int.MaxValue;
-        if (!valid) throw Malformed($"session {_lastSession} keeps an impossible answer");
+        if (!valid) throw Malformed($"session {_lastSession} has an invalid recorded answer");
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> value)) return false;
         if (hasValue == 1) outcome = outcome with { Value = value.ToArray() };
         _session!.Keep(_session.First + offset, outcome);

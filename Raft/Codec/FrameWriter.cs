@@ -201,7 +201,9 @@ public sealed class FrameWriter
         foreach (ref readonly LogEntry entry in append.Entries.Span)
         {
             if (entry.Index != last.Index.Next() || entry.Term < last.Term)
-                throw new ArgumentException($"{entry} cannot follow {last}.", nameof(append));
+                throw new ArgumentException(
+                    $"Entry {entry} cannot follow {last}: indexes must be consecutive "
+                    + "and terms must not decrease.", nameof(append));
             WriteVarint(entry.Term.Value - last.Term.Value);
             WriteByte((byte)entry.Kind);
             WriteBytes(entry.Payload.Span);
@@ -256,7 +258,7 @@ public sealed class FrameWriter
     private void WriteUInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), value);
 
     private void WriteGuid(Guid value) =>
-        Invariant.Require(value.TryWriteBytes(Reserve(16)), "an identity has 16 bytes");
+        Invariant.Require(value.TryWriteBytes(Reserve(16)), "a GUID did not fit into the 16 bytes reserved for it");
 
     private Span<byte> Reserve(int bytes)
     {

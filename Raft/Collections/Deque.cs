@@ -21,7 +21,7 @@ internal sealed class Deque<T>
 
     public T PopFront()
     {
-        Invariant.Require(Count > 0, "popped an empty queue");
+        Invariant.Require(Count > 0, "cannot remove an item from an empty queue");
         ref T slot = ref this[0];
         T item = slot;
         slot = default!;

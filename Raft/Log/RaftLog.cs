@@ -45,7 +45,7 @@ internal sealed class RaftLog
         get
         {
             Invariant.Require(index > Compacted.Index && index <= Last.Index,
-                $"{index} is outside {Compacted}..{Last}");
+                $"entry {index} is outside the log, which starts after {Compacted} and ends at {Last}");
             return ref _chunks[ChunkOf(index)][SlotOf(index)];
         }
     }
@@ -60,7 +60,8 @@ internal sealed class RaftLog
 
     public Term TermAt(LogIndex index)
     {
-        Invariant.Require(TryTermAt(index, out Term term), $"the term of {index} is not known in {Compacted}..{Last}");
+        Invariant.Require(TryTermAt(index, out Term term),
+            $"the term of {index} is not known: the log starts after {Compacted} and ends at {Last}");
         return term;
     }
 
@@ -70,7 +71,8 @@ internal sealed class RaftLog
         while (!entries.IsEmpty)
         {
             LogIndex index = Last.Index.Next();
-            Invariant.Require(entries[0].Index == index && entries[0].Term >= Last.Term, $"{entries[0]} after {Last}");
+            Invariant.Require(entries[0].Index == index && entries[0].Term >= Last.Term,
+                $"cannot append {entries[0]} after {Last}: indexes must be consecutive and terms must not decrease");
             int slot = SlotOf(index);
             int count = Math.Min(entries.Length, ChunkSize - slot);
             entries[..count].CopyTo(WritableChunk(index, slot + count).AsSpan(slot));
@@ -84,7 +86,7 @@ internal sealed class RaftLog
     public void TruncateFrom(LogIndex index)
     {
         Invariant.Require(index > Compacted.Index && index <= Last.Index,
-            $"cannot truncate {Compacted}..{Last} at {index}");
+            $"cannot truncate at {index}: the log starts after {Compacted} and ends at {Last}");
         Bytes -= PayloadBytes(index, Last.Index);
         LogIndex last = index.Previous();
         Last = new EntryId(TermAt(last), last);
@@ -143,7 +145,7 @@ internal sealed class RaftLog
     public ReadOnlyMemory<LogEntry> Slice(LogIndex first, LogIndex last, long maxBytes)
     {
         Invariant.Require(first > Compacted.Index && first <= last && last <= Last.Index,
-            $"no {first}..{last} in {Compacted}..{Last}");
+            $"cannot read entries {first}..{last}: the log starts after {Compacted} and ends at {Last}");
         LogEntry[] chunk = _chunks[ChunkOf(first)];
         int start = SlotOf(first);
         int available = (int)Math.Min(last - first + 1, (ulong)(ChunkSize - start));

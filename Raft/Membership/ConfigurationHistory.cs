@@ -40,7 +40,7 @@ internal sealed class ConfigurationHistory
         {
             if (entry.Kind != EntryKind.Configuration) continue;
             bool decoded = Configuration.TryDecode(entry.Payload.Span, out Configuration configuration);
-            Invariant.Require(decoded, $"{entry} is not a valid configuration");
+            Invariant.Require(decoded, $"entry {entry} does not contain a valid configuration");
             _stack.Add((entry.Index, configuration));
             found = true;
         }

@@ -42,7 +42,8 @@ internal sealed class VoterSet
     public ulong ReachedByQuorum(Span<ulong> values)
     {
         Invariant.Require(values.Length == _members.Length && values.Length > 0,
-            $"{values.Length} values for {_members.Length} voters");
+            $"a quorum needs at least one voter and one value per voter, "
+            + $"but got {values.Length} values for {_members.Length} voters");
         if (_outgoing.Length == 0)
         {
             values.Sort();

@@ -96,7 +96,7 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
     {
         if (number > _lastWrite)
             throw new ArgumentOutOfRangeException(nameof(number),
-                $"Write {number} was never handed out; {_lastWrite} was the last.");
+                $"Write {number} was never requested; the last requested write is {_lastWrite}.");
         while (_inFlight.Count > 0 && _inFlight[0].Number <= number)
         {
             WriteInFlight write = _inFlight.PopFront();

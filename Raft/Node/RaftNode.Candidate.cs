@@ -41,7 +41,7 @@ public sealed partial class RaftNode
 
     private void BecomePreCandidate()
     {
-        Invariant.Require(Role != Role.Leader, $"{Id} leads {Term} and would campaign");
+        Invariant.Require(Role != Role.Leader, $"{Id} cannot start an election while it is the leader of {Term}");
         EnterCampaign(Role.PreCandidate);
         _ballot.Add(Id, granted: true);
         foreach (ReplicaId other in Voters.Members)
@@ -54,7 +54,7 @@ public sealed partial class RaftNode
     // PersistCompleted.
     private void BecomeCandidate(bool isTransfer)
     {
-        Invariant.Require(Role != Role.Leader, $"{Id} leads {Term} and would campaign");
+        Invariant.Require(Role != Role.Leader, $"{Id} cannot start an election while it is the leader of {Term}");
         SetTerm(Term.Next());
         _votedFor = Id;
         EnterCampaign(Role.Candidate);

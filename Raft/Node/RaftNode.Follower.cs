@@ -114,7 +114,8 @@ public sealed partial class RaftNode
     {
         if (entry.Index > CommitIndex || !_log.TryTermAt(entry.Index, out Term term)) return;
         Invariant.Require(term == entry.Term,
-            $"{Id} committed {entry.Index} of {term}; the leader of {Term} has {entry.Term} there");
+            $"a committed entry conflicts with the leader's log: {Id} committed {entry.Index} of {term}; "
+            + $"the leader of {Term} has {entry.Term} there");
     }
 
     private void Reject(ReplicaId from, LogIndex rejected)
@@ -148,7 +149,7 @@ public sealed partial class RaftNode
     private void AdvanceCommit(LogIndex index)
     {
         if (index <= CommitIndex) return;
-        Invariant.Require(index <= _log.LastIndex, $"{Id} would commit {index} beyond its log's end {_log.Last}");
+        Invariant.Require(index <= _log.LastIndex, $"{Id} cannot commit {index}: its log ends at {_log.Last}");
         if (Role == Role.Leader) _leading.NoteCommitted(_log.PayloadBytes(CommitIndex.Next(), index));
         bool wasCommitted = IsConfigurationCommitted;
         CommitIndex = index;

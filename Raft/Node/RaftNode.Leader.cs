@@ -53,8 +53,10 @@ public sealed partial class RaftNode
 
     private void BecomeLeader()
     {
-        Invariant.Require(Role == Role.Candidate, $"{Id} would lead {Term} as {Role}");
-        Invariant.Require(IsTermDurable && _votedFor == Id, $"{Id} would lead {Term} before its own vote is durable");
+        Invariant.Require(Role == Role.Candidate,
+            $"{Id} cannot become the leader of {Term}: its role is {Role}, not Candidate");
+        Invariant.Require(IsTermDurable && _votedFor == Id,
+            $"{Id} cannot become the leader of {Term} before its own vote is durable");
         Role = Role.Leader;
         SetLeader(Id);
         _leading.Begin(Voters, _now);

@@ -42,21 +42,23 @@ public sealed partial class RaftNode
     {
         HardState state = recovered.HardState;
         EntryId last = recovered.Snapshot;
-        Invariant.Require((last.Index.Value == 0) == (last.Term.Value == 0), $"recovered snapshot {last}");
+        Invariant.Require((last.Index.Value == 0) == (last.Term.Value == 0),
+            $"the recovered snapshot {last} is invalid: its index and term must both be zero or both be positive");
         foreach (ref readonly LogEntry entry in recovered.Entries.Span)
         {
             Invariant.Require(entry.Index == last.Index.Next() && entry.Term >= last.Term && entry.Term > Term.Zero,
-                $"recovered {entry} after {last}");
+                $"the recovered log is invalid: entry {entry} cannot follow {last}");
             last = entry.Id;
         }
 
         Invariant.Require(last == EntryId.Zero || !recovered.Configuration.IsNone,
-            $"recovered a log up to {last} without the configuration it began with");
+            $"the recovered log, which ends at {last}, has no initial configuration");
         _log.AppendRange(recovered.Entries.Span);
         _configurations.Append(recovered.Entries.Span);
-        Invariant.Require(_log.Last.Term <= state.Term, $"recovered {_log.Last}, newer than {state.Term}");
+        Invariant.Require(_log.Last.Term <= state.Term,
+            $"the last recovered entry, {_log.Last}, has a higher term than the stored current term, {state.Term}");
         Invariant.Require(state.Commit <= _log.LastIndex,
-            $"recovered commit {state.Commit} beyond the log's end {_log.Last}");
+            $"the recovered commit index {state.Commit} is beyond the log's last entry, {_log.Last}");
         Term = state.Term;
         _votedFor = state.VotedFor;
         CommitIndex = LogIndex.Max(state.Commit, recovered.Snapshot.Index);
@@ -75,7 +77,8 @@ public sealed partial class RaftNode
 
     private void TruncateFrom(LogIndex index)
     {
-        Invariant.Require(index > CommitIndex, $"{Id} would truncate {index}, committed up to {CommitIndex}");
+        Invariant.Require(index > CommitIndex,
+            $"{Id} cannot truncate its log at {index}: entries are committed up to {CommitIndex}");
         _writes.TruncateFrom(index);
         if (_configurations.TruncateFrom(index)) UseConfiguration();
     }

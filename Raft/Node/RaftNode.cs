@@ -161,7 +161,7 @@ public sealed partial class RaftNode
     /// </summary>
     public void Applied(LogIndex index)
     {
-        Invariant.Require(index <= CommitIndex, $"{Id} applied {index} beyond its commit {CommitIndex}");
+        Invariant.Require(index <= CommitIndex, $"{Id} applied {index}, but its commit index is only {CommitIndex}");
         LastApplied = LogIndex.Max(LastApplied, index);
     }
 
@@ -175,7 +175,8 @@ public sealed partial class RaftNode
     public void Compact(LogIndex upTo)
     {
         if (upTo > LastApplied)
-            throw new ArgumentOutOfRangeException(nameof(upTo), $"{upTo} is not applied yet; {LastApplied} is.");
+            throw new ArgumentOutOfRangeException(nameof(upTo),
+                $"Cannot compact the log up to {upTo}: entries are applied only up to {LastApplied}.");
         _log.Compact(LogIndex.Min(upTo, DurableIndex));
         _configurations.Compact(_log.Compacted.Index);
     }
@@ -186,7 +187,7 @@ public sealed partial class RaftNode
 
     private void SetTerm(Term term)
     {
-        Invariant.Require(term > Term, $"{Id} would go from {Term} to {term}");
+        Invariant.Require(term > Term, $"{Id} cannot change its term from {Term} to {term}: terms must increase");
         Term = term;
         _silence.BeginTerm();
         _votedFor = ReplicaId.None;

@@ -28,11 +28,11 @@ internal sealed record SeedHello(string ClusterId, Guid? Group, string? Node, st
             return hello is not null && (hello.Node is null || hello.Address is not null)
                 && hello.Addresses.Values.All(address => address is not null && HostAddress.Parse(address) is not null)
                 ? hello
-                : throw new InvalidDataException("its hello has no valid address");
+                : throw new InvalidDataException("its hello message has no valid address");
         }
         catch (JsonException failure)
         {
-            throw new InvalidDataException("its hello cannot be read", failure);
+            throw new InvalidDataException("its hello message cannot be read", failure);
         }
     }
 }

@@ -53,8 +53,10 @@ internal sealed class SiloSighting
             _latestVote is { } latest ? [Tuple.Create(latest.Vote.Item1, latest.Read.Utc)] : []);
     }
 
-    /// <summary>Puts the stored times back into an entry from <see cref="Translate"/>, so that Orleans' changes to it
-    /// can be written.</summary>
+    /// <summary>
+    /// Reverses <see cref="Translate"/> before an entry is written back to the membership table. The local timestamps
+    /// that it substituted are replaced with the table's originals. A heartbeat or vote that Orleans added is kept.
+    /// </summary>
     public MembershipEntry Restore(MembershipEntry entry) => With(entry, _started,
         entry.IAmAliveTime == _heartbeatRead.Utc ? _heartbeat : entry.IAmAliveTime,
         [.. VotesIn(entry).Select(vote => _latestVote is { } latest && vote.Item1.Equals(latest.Vote.Item1)

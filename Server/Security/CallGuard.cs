@@ -88,7 +88,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         }
         while (OrleansMessage.Find(bytes, limits) is { } message)
         {
-            if (!message.IsFrom(_client, serializer)) throw new InvalidDataException("it names another sender");
+            if (!message.IsFrom(_client, serializer))
+                throw new InvalidDataException("it sent a message in the name of another sender");
             // Responses need no check: they come from the client's observers and do not invoke any method.
             if (access == Access.Administration || message.IsResponse || Check(message) is not { } refusal)
                 Copy(message.Bytes, output);

@@ -31,7 +31,8 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
         if (!reader.TryReadLittleEndian(out int header) || !reader.TryReadLittleEndian(out int body)
             || !reader.TryReadLittleEndian(out int flags)) return null;
         if (header < sizeof(int) || header > limits.MaxMessageHeaderSize || (uint)body > limits.MaxMessageBodySize)
-            throw new InvalidDataException($"it sent a header of {header} bytes and a body of {body} bytes");
+            throw new InvalidDataException(
+                $"it sent a message of invalid size, with a header of {header} bytes and a body of {body} bytes");
         long length = (long)LengthsBytes + header + body;
         return bytes.Length < length
             ? null

@@ -81,7 +81,9 @@ internal sealed class BackupCommand : ShellCommand
     {
         List<BackupFile> chain = await files.OpenChainAsync([TransferFile.PathOf(since)]);
         if (chain.Exists(file => file.Head.Id == files.IdOf(target)))
-            throw new ShellException("BadArgument", $"the new backup would build on '{target}'; name another file");
+            throw new ShellException("BadArgument",
+                $"the new backup would build on '{target}', "
+                + "so it cannot overwrite that file; name another file");
         return chain.Count < BackupFiles.MaxChainLength
             ? chain[0]
             : throw new ShellException("BadArgument", $"{since.Quoted} ends a chain of {chain.Count} backups, which is "

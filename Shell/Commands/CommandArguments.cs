@@ -104,7 +104,8 @@ internal sealed class CommandArguments
         {
             return Count == 0
                 ? KeyRange.Prefix(prefix.Bytes)
-                : throw new ShellException("BadArgument", $"has --prefix and bounds, needs one of them; usage: {command.Usage}");
+                : throw new ShellException("BadArgument",
+                    $"takes either --prefix or START and END, not both; usage: {command.Usage}");
         }
         return Count switch
         {

@@ -31,7 +31,8 @@ internal sealed class PutCommand : ShellCommand
         Word? file = arguments.Option("file");
         if (file is null == arguments.Count < 2)
         {
-            throw new ShellException("BadArgument", (file is null ? "needs a value" : "has a value and --file, needs one")
+            throw new ShellException("BadArgument",
+                (file is null ? "needs a value" : "takes either a value or --file, not both")
                 + $"; usage: {Usage} (put quotes around a word with blanks)");
         }
         ColumnFamily family = arguments.Family;

@@ -45,10 +45,11 @@ internal sealed record ServerState(
         string changed = SystemIdentifier != systemIdentifier
             ? $"another server (system identifier {Text((ulong)SystemIdentifier)} instead of "
                 + $"{Text((ulong)systemIdentifier)})"
-            : $"a promoted or restored one (timeline {Text(Timeline)} instead of {Text(timeline)})";
+            : $"a promoted or restored server (timeline {Text(Timeline)} instead of {Text(timeline)})";
         throw new DatabaseException(DatabaseFailure.Identity, $"{slot} is now on {changed}. It may lack writes "
-            + "that were acknowledged, and must not vote as if it had them. Only if it is a synchronous standby that has taken "
-            + $"over, or lost nothing for another reason: dotnet run --project Silo -- accept-database {name}; "
+            + "that were acknowledged, and must not vote as if it had them. "
+            + "Accept the server only if it is a synchronous standby that has taken "
+            + $"over, or is otherwise known to have lost nothing: dotnet run --project Silo -- accept-database {name}; "
             + "otherwise replace this slot.");
     }
 

@@ -25,7 +25,8 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
     public bool IsCurrent => !_fenced && _stopped is null;
 
     public RecoveredReplica Recovered => _recovered
-        ?? throw new InvalidOperationException("The replica is not open yet, or a write was already submitted.");
+        ?? throw new InvalidOperationException(
+            "The recovered state is available only after the replica is opened and before its first write.");
 
     public SnapshotFile? Snapshot =>
         snapshots.RecordedOf(group) is { } file && file.Replica == id ? file : null;
@@ -56,7 +57,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         {
             installed = snapshots.FindFinished(group, last);
             Invariant.Require(installed is not null,
-                $"{group} would install snapshot {last}, but there is no finished file of it");
+                $"{group} cannot install snapshot {last}: there is no finished file for it");
         }
         journal.Submit(new JournalRequest(JournalRequestKind.Persist, this, request, observer, installed));
     }
@@ -75,7 +76,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         // Check IsSuperseded again: a snapshot from the leader may supersede this one at any moment, which removes this
         // one's file.
         Invariant.Require(snapshots.IsFinished(file) || snapshots.IsSuperseded(file),
-            $"{group} would record snapshot {file.Last}, but there is no finished file of it");
+            $"{group} cannot record snapshot {file.Last}: there is no finished file for it");
         return journal.RecordSnapshotAsync(this, file);
     }
 
@@ -92,7 +93,7 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         if (_fenced)
         {
             throw new FencedException(
-                $"This handle to {group} (incarnation {Incarnation}) was replaced by a newer opening, the "
+                $"This handle to {group} (incarnation {Incarnation}) is no longer valid: the replica was reopened, the "
                 + "replica was removed, or its storage was closed.");
         }
     }
@@ -110,7 +111,8 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
     /// <summary>Takes note of a write that is queued. Call it under the journal's lock.</summary>
     internal void TakeNumber(ulong number, IPersistenceObserver observer)
     {
-        Invariant.Require(number > _lastNumber, $"write {number} of {group} came after write {_lastNumber}");
+        Invariant.Require(number > _lastNumber,
+            $"write {number} of {group} came after write {_lastNumber}, but write numbers must increase");
         _lastNumber = number;
         Observer = observer;
     }
@@ -138,7 +140,8 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         for (int i = 0; i < entries.Length; i++)
         {
             Invariant.Require(entries[i].Index.Value == entries[0].Index.Value + (ulong)i && entries[i].Index.Value > 0,
-                $"entry {entries[i].Index} is at position {i} after {entries[0].Index}");
+                $"the entries of a write must have consecutive, positive indexes, "
+                + $"but this write starts at {entries[0].Index} and has {entries[i].Index} at position {i}");
         }
     }
 

@@ -16,16 +16,18 @@ internal static partial class StorageLog
         + "acknowledged are gone")]
     public static partial void TornTailCut(this ILogger logger, string path, long offsetBytes);
 
-    [LoggerMessage(3, LogLevel.Critical, "Storage {Directory} failed for good and acknowledges nothing any more")]
+    [LoggerMessage(3, LogLevel.Critical, "Storage {Directory} failed permanently and will acknowledge no more writes")]
     public static partial void Failed(this ILogger logger, Exception failure, string directory);
 
     [LoggerMessage(4, LogLevel.Critical, "Refused a write of {Group}: its replica is stopped")]
     public static partial void ReplicaRefused(this ILogger logger, Exception failure, GroupId group);
 
-    [LoggerMessage(5, LogLevel.Critical, "An observer of {Group} failed when told that the storage failed")]
+    [LoggerMessage(5, LogLevel.Critical,
+        "An observer of {Group} threw an exception when notified that the storage failed")]
     public static partial void ObserverFailed(this ILogger logger, Exception failure, GroupId group);
 
-    [LoggerMessage(9, LogLevel.Critical, "An observer of {Group} failed when told of a write: its replica is stopped")]
+    [LoggerMessage(9, LogLevel.Critical,
+        "An observer of {Group} threw an exception when notified of a write, so its replica is stopped")]
     public static partial void ObserverBroke(this ILogger logger, Exception failure, GroupId group);
 
     [LoggerMessage(8, LogLevel.Information, "Removed {Group} {Replica} from {Directory} for good")]

@@ -76,7 +76,8 @@ internal static class LogFormat
                 $"it belongs to store {foundStore}, this directory is store {store}; was it copied from another node?");
         }
         if (foundId != id)
-            throw Corruption.Found(path, FileHeader.OwnOffset, $"it is segment {foundId} with a wrong file name");
+            throw Corruption.Found(path, FileHeader.OwnOffset,
+                $"its header says that it is segment {foundId}, which does not match its file name");
     }
 
     /// <summary>Completes a batch whose body is in place.</summary>

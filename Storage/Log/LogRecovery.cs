@@ -142,7 +142,7 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
         {
             if (header.FirstSegment == 0 || header.FirstSegment > segment.Id)
                 throw Corruption.Found(segment.Path, offset,
-                    $"the batch here names segment {header.FirstSegment} as the first one that is needed");
+                    $"the batch here says that the log starts at segment {header.FirstSegment}, which is impossible");
             if (apply) Apply(Content(segment).Slice(offset + LogFormat.BatchHeaderBytes, bodyLength), segment, offset);
             last = header;
             expected = header.Sequence + 1;
@@ -282,7 +282,7 @@ internal sealed class LogRecovery(IDisk disk, StoreId store, ILogger logger, Fau
 
     private ReadOnlySpan<byte> Content(LogSegment segment)
     {
-        Invariant.Require(_contentOf == segment, "another segment is loaded");
+        Invariant.Require(_contentOf == segment, "the read buffer does not hold the requested log segment");
         return _content.AsSpan(0, (int)segment.LengthBytes);
     }
 

@@ -112,7 +112,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         if (LacksRoom) _prepared = null;
         PrepareAhead(id);
         LogSegment segment = await _prepared!;
-        Invariant.Require(segment.Id == id, $"segment {segment.Id} was prepared, {id} is needed");
+        Invariant.Require(segment.Id == id, $"the log needs segment {id} next, but segment {segment.Id} was prepared");
     }
 
     /// <summary>Hands over the segment that <see cref="ReadyAsync"/> waited for.</summary>

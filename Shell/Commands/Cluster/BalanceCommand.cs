@@ -29,7 +29,8 @@ internal sealed class BalanceCommand : ShellCommand
         if (what.Equals("status"u8)) return PrintAsync(context, cancellationToken);
         bool on = what.Equals("on"u8);
         if (!on && !what.Equals("off"u8))
-            throw new ShellException("BadArgument", $"{what.Quoted} is not known to balance; use on, off or status");
+            throw new ShellException("BadArgument",
+                $"{what.Quoted} is not a subcommand of balance; use on, off or status");
         return ControllerJob.RunAsync(
             context, new SwitchBalanceRequest(on), $"balance {(on ? "on" : "off")}", cancellationToken);
     }

@@ -31,7 +31,7 @@ internal sealed class NodeCommand : ShellCommand
         string verb = Verbs.FirstOrDefault(known => arguments[0].ToText("what to do").Equals(known,
             StringComparison.Ordinal))
             ?? throw new ShellException("BadArgument",
-                $"{arguments[0].Quoted} cannot be done to a node; use add, drain, remove or replace");
+                $"{arguments[0].Quoted} is not a subcommand of node; use add, drain, remove or replace");
         NodeName node = Fields.Node(arguments[1]);
         bool undo = arguments.Has("undo");
         if (undo && verb != "drain") throw new ShellException("BadOption", $"--undo goes with drain, not {verb}");

@@ -38,6 +38,6 @@ internal sealed class NodesCommand : ShellCommand
         NodeState.Gone => "gone",
         NodeState.Draining => "draining",
         NodeState.Removed => "removed",
-        _ => throw new ArgumentOutOfRangeException(nameof(state), state, "no such state of a node"),
+        _ => throw new ArgumentOutOfRangeException(nameof(state), state, "unknown node state"),
     };
 }

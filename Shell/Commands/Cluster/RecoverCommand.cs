@@ -33,7 +33,7 @@ internal sealed class RecoverCommand : ShellCommand
         var request = new RecoverRequest(arguments[0].Equals("all"u8) ? null : Fields.Group(arguments[0]));
         string command = $"recover {Fields.Typed(arguments[0])}";
         RecoveryPlan plan = (await CompleteAsync(context, request, command, cancellationToken)).Recovery
-            ?? throw new ShellException("Unavailable", "the cluster made no plan; try again");
+            ?? throw new ShellException("Unavailable", "the cluster returned no recovery plan; try again");
         await Task.WhenAll(Enumerable.Range(0, StatusRequests)
             .Select(_ => RequireLostAsync(context, plan, cancellationToken)));
         foreach (string line in plan.Lines) context.Output.Text(line);
@@ -71,7 +71,7 @@ internal sealed class RecoverCommand : ShellCommand
         }
         if (status.Nodes.FirstOrDefault(n => n.IsUp && n.Problem is null && plan.Lost.Contains(n.Node)) is { } running)
             throw new AdministrationRefusedException($"{running.Node} is not lost: it runs, but is cut off from the " +
-                "node that would recover. Repair the network, or stop the node that is cut off.");
+                "node that would run the recovery. Repair the network, or stop the node that is cut off.");
     }
 
     private static async Task<AdministrationAnswer> CompleteAsync(

@@ -38,7 +38,8 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
             if (chain.Count == MaxChainLength)
                 throw new ShellException(BackupReader.ErrorCode, $"'{chain[0].Path}' does not lead to a full backup");
             last.Earlier = named.Find(file => file.Head.Id == since) ?? await OpenAsync(FindEarlier(last));
-            if (last.Earlier.Head.Id != since) throw new IOException($"'{last.Earlier.Path}' was just replaced");
+            if (last.Earlier.Head.Id != since)
+                throw new IOException($"'{last.Earlier.Path}' was replaced while it was being opened");
             chain.Add(last.Earlier);
         }
         return named.Find(file => !chain.Exists(link => link.Head.Id == file.Head.Id)) is { } stray

@@ -36,7 +36,7 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
 {
     /// <exception cref="JsonException">The bytes are not a valid backup header.</exception>
     public static BackupHead Decode(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead) ?? throw new JsonException("it has no head");
+        JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead) ?? throw new JsonException("it has no header");
 
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupHead);
 }

@@ -98,7 +98,7 @@ internal sealed class BackupReader(FileStream file, string name) : IDisposable
         try
         {
             int unpacked = _decompressor.Unwrap(packed, content.AsSpan());
-            return unpacked == bytes ? content : throw Damaged("a block is short");
+            return unpacked == bytes ? content : throw Damaged("a block is shorter than its declared length");
         }
         catch (ZstdException failure)
         {

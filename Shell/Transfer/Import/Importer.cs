@@ -120,7 +120,7 @@ internal sealed class Importer(
                 $"{where}: the file was changed while it was imported: {exception.Message}; {written} rows before it were "
                 + "written; import again"),
             OutcomeUnknownException unknown => new ShellException(unknown.Code,
-                $"{where}: {unknown.Message}; {written} rows were written, this one perhaps; import again"),
+                $"{where}: {unknown.Message}; {written} rows were written, and perhaps this row too; import again"),
             KeyValueException refused => new ShellException(refused.Code,
                 $"{where}: {refused.Message}; {written} rows were written"),
             IOException failed => new ShellException("FileFailed",

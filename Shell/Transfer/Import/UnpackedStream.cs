@@ -17,7 +17,8 @@ internal sealed class UnpackedStream(FileStream file) : ReadOnlyStream
         int count = await _unpacked.ReadAsync(buffer, cancellationToken);
         _length += count;
         if (count == 0 && buffer.Length > 0 && (uint)_length != StatedLength())
-            throw new InvalidDataException("the compressed file is cut short, or made of several; unpack it with gunzip");
+            throw new InvalidDataException(
+                "the compressed file is cut short, or consists of several gzip streams; unpack it with gunzip");
         return count;
     }
 
