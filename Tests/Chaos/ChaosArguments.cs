@@ -12,15 +12,15 @@ internal sealed class ChaosArguments
     private readonly Option<string> _host = new("--host") { Description =
         "silos (three processes) or embedded (one).", DefaultValueFactory = _ => "silos" };
     private readonly Option<double> _seconds = StrictCommandLine.Number("--seconds", 60, 0.001, MostSeconds,
-        "How long at least; it goes on until a whole history was checked and every fault was seen.");
+        "Minimum duration. The run continues until a full history is checked and every fault has occurred.");
     private readonly Option<double?> _minutes = StrictCommandLine.Number("--minutes", 0.001, MostSeconds / 60,
-        "The same in minutes.");
+        "Minimum duration in minutes, instead of --seconds.");
     private readonly Option<int?> _seed = StrictCommandLine.Number("--seed", 0, int.MaxValue,
-        "Draws operations and faults (default: a new one, printed).");
+        "Random seed for operations and faults (default: a new one, printed).");
     private readonly Option<int> _clients = StrictCommandLine.Number("--clients", 8, 1, MostClients,
         "Clients whose histories are checked.");
     private readonly Option<double> _rate = StrictCommandLine.Number("--rate", 400.0, 1, 1_000_000,
-        "Most operations a second, of all clients together.");
+        "Maximum operations per second, for all clients together.");
     private readonly Option<string[]> _faults = StrictCommandLine.List("--faults",
         "Kinds of faults, comma-separated: kill, stop, full; embedded also node-kill, isolate, merge (default: all).");
     private readonly Option<string?> _data = new("--data") { Description =

@@ -31,7 +31,7 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
     public async Task<bool> RunAsync(Action<string> report, CancellationToken interrupt)
     {
         if (Duration < TimeSpan.Zero || Duration > MaxDuration)
-            throw new ArgumentException($"The time is {Duration}; it must be between 0 and {MaxDuration.Days} days.");
+            throw new ArgumentException($"The duration is {Duration}; it must be from 0 to {MaxDuration.Days} days.");
         if (Clients < 1) throw new ArgumentException($"--clients is {Clients}; it must be at least 1.");
         if (!(Rate >= 1)) throw new ArgumentException($"--rate is {Rate}; it must be at least 1.");
         string directory = Data is null

@@ -17,7 +17,9 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     /// </summary>
     public const int Writers = 2;
 
-    /// <summary>The operations in one history, not counting refused ones. A light load has shorter histories.</summary>
+    /// <summary>
+    /// The number of operations in one history, not counting refused ones. It is smaller at low request rates.
+    /// </summary>
     public int HistoryOperations => (int)Math.Clamp(10 * OperationsPerSecond, 500, ChaosRun.HistoryOperations);
 
     /// <summary>
@@ -34,7 +36,7 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     public TimeSpan HealLimit { get; init; } = TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// The time allowed for running work to end after a finding or an interruption. A call may take one minute.
+    /// The time allowed for running work to end after a failed check or an interruption. A call may take one minute.
     /// </summary>
     public TimeSpan EndLimit { get; init; } = TimeSpan.FromSeconds(90);
 
@@ -108,7 +110,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         }
         foreach (string complaint in HostLogs.FindComplaints(directory)) Fail(complaint);
         if (!interrupt.IsCancellationRequested && _tally.Unknown > _tally.Total * MaxUnknownShare)
-            Fail($"{_tally.Unknown} of {_tally.Total} operations have an unknown outcome; the run says too little");
+            Fail($"{_tally.Unknown} of {_tally.Total} operations have an unknown outcome; the run is inconclusive");
         string[] failures;
         lock (_failures) failures = [.. _failures];
         if (failures.Length == 0) interrupt.ThrowIfCancellationRequested();
@@ -157,7 +159,9 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         }
     }
 
-    /// <summary>Awaits a task of the run. Any exception becomes a finding, which ends the run.</summary>
+    /// <summary>
+    /// Awaits one of the run's tasks. An exception is recorded as a failed check, which ends the run.
+    /// </summary>
     /// <returns>Whether the task succeeded.</returns>
     private async Task<bool> FindAsync(Task task, CancellationToken end)
     {
@@ -181,7 +185,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
 
     /// <summary>
     /// Waits until the duration has passed, a full history was checked and every fault has occurred. Returns early
-    /// after a finding.
+    /// if a check fails.
     /// </summary>
     private async Task WaitUntilEnoughAsync(Nemesis nemesis, CancellationToken end)
     {
@@ -206,7 +210,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         if (!await EndsAsync(breaking)) Fail($"told to stop, and still waiting for {nemesis.Awaited} {late}");
         if (!end.IsCancellationRequested && !await EndsAsync(load)) Fail($"clients' last calls do not end {late}");
         host.CutOff("the run is over");
-        if (!await EndsAsync(load)) Fail($"calls that were cut off, or the check of a history, do not end {late}");
+        if (!await EndsAsync(load)) Fail($"aborted calls or a history check did not finish {late}");
     }
 
     private async Task<bool> EndsAsync(Task task)
@@ -251,7 +255,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             File.WriteAllLines($"{file}.txt", entries.Select(entry =>
                 $"{entry.Invoked}-{(entry.Returned == long.MaxValue ? "" : entry.Returned)} {entry}"));
             File.WriteAllText($"{file}.html", ViolationPicture.Draw(entries, result));
-            Fail($"history {number}: {result.Explain()}Picture: {file}.html; all of it: {file}.txt");
+            Fail($"history {number}: {result.Explain()}Picture: {file}.html; full history: {file}.txt");
         }
         if (FindWeakness(entries) is { } weakness) Fail($"history {number}: {weakness}");
         Interlocked.Increment(ref _histories);

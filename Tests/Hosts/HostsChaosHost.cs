@@ -110,7 +110,7 @@ internal sealed class HostsChaosHost : IChaosHost
         }
     }
 
-    private SiloCluster Silos => _silos ?? throw new InvalidOperationException("Nothing was started.");
+    private SiloCluster Silos => _silos ?? throw new InvalidOperationException("The silos are not started.");
 
     private int ClientHost => _options.Hosts + 1;
 
@@ -152,7 +152,7 @@ internal sealed class HostsChaosHost : IChaosHost
                 || group.Select(r => r.Term).Distinct().Count() != 1
                 || group.Any(r => r.Role is not ("leader" or "follower"))) problems.Add($"{group.Key}: {roles}");
             else if (group.Any(r => r.Applied < _committed.GetValueOrDefault(group.Key)))
-                problems.Add($"{group.Key}: not all have i{_committed[group.Key]}: {roles}");
+                problems.Add($"{group.Key}: not all replicas have reached i{_committed[group.Key]}: {roles}");
         }
         return problems;
     }
@@ -163,7 +163,7 @@ internal sealed class HostsChaosHost : IChaosHost
         string names = string.Join(", ", minority.Select(SiloCluster.NameOf));
         int number = ++_trials;
         if (_layout is { } layout) await SlotMoves.EvenAsync(layout, _options.Hosts, cancellation);
-        // The minority's client is started and served before the cut.
+        // Start the client that knows only the minority now, because it must get answers before the cut.
         using var inside = new StoreLink(1);
         await inside.StartAsync(() => StartClientAsync(InsideHost, [.. minority.Select(silo => _seats[silo])], 1,
             string.Create(CultureInfo.InvariantCulture, $"client-of-minority-{number}.log"), cancellation));

@@ -19,6 +19,9 @@ internal enum DatabaseUse
     /// <summary>Silos find each other through the server, and keep replicas on their own disks.</summary>
     Clustering,
 
-    /// <summary>The server stores the replicas, too: silos share slots, one for each silo.</summary>
+    /// <summary>
+    /// The server also stores the replicas, in as many slots as there are silos. A slot is one node's storage, which
+    /// any silo can take over.
+    /// </summary>
     Slots,
 }

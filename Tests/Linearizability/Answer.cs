@@ -13,7 +13,7 @@ public sealed class Answer
     /// <summary>A put, an append or a delete was done; a compare-and-set was applied.</summary>
     public static Answer Done { get; } = new(true, null, null);
 
-    /// <summary>False only for a compare-and-set that found something else.</summary>
+    /// <summary>False only for a compare-and-set that did not find its expected value.</summary>
     public bool Succeeded { get; }
 
     /// <summary>The value that a get or a failed compare-and-set found; null if the key was missing.</summary>

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>A set of configurations that leaves out the redundant ones.</summary>
+/// <summary>
+/// A set of search configurations (results of applying operations in some order) without redundant members.
+/// </summary>
 internal sealed class Configurations(List<UnknownClass> classes)
 {
     private readonly Dictionary<(UInt128 Taken, int State), List<Configuration>> _members = [];

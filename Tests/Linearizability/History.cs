@@ -49,7 +49,7 @@ public sealed class History
         }
     }
 
-    /// <summary>An operation begins.</summary>
+    /// <summary>Records the start of an operation.</summary>
     /// <returns>Its number, from 0.</returns>
     public int Invoke(int client, Operation operation, long now)
     {
@@ -62,7 +62,7 @@ public sealed class History
         }
     }
 
-    /// <summary>An operation was answered.</summary>
+    /// <summary>Records the answer to an operation.</summary>
     public void Complete(int id, Answer answer, long now)
     {
         lock (_lock)
@@ -83,7 +83,7 @@ public sealed class History
         lock (_lock) Open(id);
     }
 
-    /// <summary>An operation was certainly not executed, and will not be.</summary>
+    /// <summary>Records that an operation was definitely not executed, and never will be.</summary>
     public void Refuse(int id)
     {
         lock (_lock) _entries[id] = Open(id) with { Outcome = OperationOutcome.Refused };
@@ -99,7 +99,7 @@ public sealed class History
     {
         HistoryEntry entry = _entries[id];
         if (entry.Outcome != OperationOutcome.Unknown)
-            throw new InvalidOperationException($"{entry} has ended before.");
+            throw new InvalidOperationException($"{entry} has already ended.");
         return entry;
     }
 }

@@ -7,10 +7,12 @@ public sealed record LinearizabilityResult(IReadOnlyList<PartVerdict> Parts)
 {
     public bool IsLinearizable => Violation is null;
 
-    /// <summary>The first part that no order explains; null if there is none.</summary>
+    /// <summary>
+    /// The verdict on the first set of keys whose operations are not linearizable; null if there is none.
+    /// </summary>
     public PartVerdict? Violation { get; } = Parts.FirstOrDefault(part => part.Misfit is not null);
 
-    /// <summary>Configurations visited.</summary>
+    /// <summary>The number of configurations that the search visited.</summary>
     public long States => Parts.Sum(part => part.States);
 
     /// <summary>What went wrong, in a few lines; null if nothing did.</summary>

@@ -1,7 +1,9 @@
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>A part encoded as numbers: its events in order, the values that matter, and what each operation does to
-/// them.</summary>
+/// <summary>
+/// The input of the search for one part (a set of keys that are checked together), encoded as numbers: the invocations
+/// and returns in order, the relevant values of each key, and each operation's effect on those values.
+/// </summary>
 internal sealed class Preparation
 {
     private readonly Dictionary<(StepKind, int Key, int From, int Target), UnknownClass> _classes = [];
@@ -44,8 +46,10 @@ internal sealed class Preparation
 
     public List<UnknownClass> Classes { get; } = [];
 
-    /// <summary>The sources of each value, by key and resulting value: the classes that set it, and those that append a
-    /// suffix.</summary>
+    /// <summary>
+    /// For each key and value, the classes of writes of unknown outcome that can produce the value, either by setting
+    /// it or by appending a suffix.
+    /// </summary>
     public Dictionary<(int Key, int Node), List<(UnknownClass Class, int From)>> Sources { get; } = [];
 
     private IEnumerable<(Operation Operation, Answer? Answer, int Entry)> Operations =>
@@ -107,8 +111,10 @@ internal sealed class Preparation
         Step Observe((int, int) need) => new(entry, StepKind.Observe, [key], [need], 0);
     }
 
-    /// <summary>A scan needs the value of each key it passed: all keys of its range, or up to the last row if the rows
-    /// reached the limit.</summary>
+    /// <summary>
+    /// Encodes a scan as a read of every key that it covered. It covered its whole range, unless it reached its row
+    /// limit; then it covered only the keys up to its last row.
+    /// </summary>
     private Step Scanned(int entry, Operation operation, IReadOnlyList<KeyValuePair<string, string>> rows)
     {
         int[] covered = [.. Enumerable.Range(0, Part.Keys.Count).Where(key => operation.Covers(Part.Keys[key]))];

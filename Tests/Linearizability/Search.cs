@@ -116,7 +116,9 @@ internal sealed class Search
         return true;
     }
 
-    /// <summary>The operation that is due, and those in flight that can affect it.</summary>
+    /// <summary>
+    /// Returns a bit mask of the operation that is returning now and the operations in flight that can affect it.
+    /// </summary>
     private UInt128 Related(Step due)
     {
         UInt128 related = Bit(_dueSlot);
@@ -173,7 +175,7 @@ internal sealed class Search
         if (_seen.Add(configuration)) _open.Push(configuration);
     }
 
-    /// <summary>Takes one operation in flight, in all ways that make sense.</summary>
+    /// <summary>Applies one operation in flight to a configuration, and explores each useful result.</summary>
     private void Take(Configuration origin, int slot)
     {
         Step step = _slots[slot]!;
@@ -217,8 +219,11 @@ internal sealed class Search
             Satisfy(led with { State = _states.With(led.State, key, node) }, slot, step, need + 1);
     }
 
-    /// <summary>Finds all ways to reach a value, with or without unknown writes. A block that begins with a put or
-    /// delete also takes the dead writes in flight, so it is useful even if the key has the value already.</summary>
+    /// <summary>
+    /// Finds all ways to give a key a value, with or without a block (a sequence of writes of unknown outcome). A block
+    /// that begins with a put or delete is useful even if the key already has the value: writes in flight whose values
+    /// nobody reads can be ordered just before it.
+    /// </summary>
     private List<Configuration> Lead(Configuration origin, int slot, int key, int node)
     {
         int present = _states[origin.State][key];
@@ -240,7 +245,9 @@ internal sealed class Search
         });
     }
 
-    /// <summary>Takes the dead writes in flight to a key that is about to be overwritten.</summary>
+    /// <summary>
+    /// Just before a key is overwritten, applies its writes in flight whose values no later answer shows.
+    /// </summary>
     private Configuration TakeDeadWrites(Configuration origin, int except, int key)
     {
         (UInt128 taken, Trail? trail) = (origin.Taken, origin.Trail);

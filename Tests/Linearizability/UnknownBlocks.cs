@@ -1,14 +1,19 @@
 namespace Orleans.Raft.Linearizability;
 
-/// <summary>Finds the blocks of unknown writes that lead from one value of a key to another; see <see cref="Search"/>.
+/// <summary>
+/// Finds the blocks that change a key from one value to another. A block is a sequence of writes of unknown outcome
+/// that <see cref="Search"/> inserts just before an answered operation, to explain the answers that clients received.
 /// </summary>
 internal sealed class UnknownBlocks(Preparation plan)
 {
     private readonly HashSet<int> _passed = [];
     private readonly List<UnknownClass> _block = []; // Last write first.
 
-    /// <summary>The configurations after each block that leads from one value to another, with their state unchanged. A
-    /// configuration is left out if another spends only a subset of its writes.</summary>
+    /// <summary>
+    /// Returns one configuration for each block that changes the key from the present value to the needed value. Each
+    /// has the block's writes marked as used, but still has the original key values. A block is left out if another
+    /// block needs only a subset of its writes.
+    /// </summary>
     /// <param name="overwriting">Whether to include blocks that begin with a put or delete.</param>
     public List<Configuration> Lead(Configuration origin, int key, int present, int needed, bool overwriting)
     {

@@ -17,7 +17,7 @@ internal sealed class ValueGraph
     public const int Dead = 0;
     public const int Absent = 1;
 
-    /// <summary>Longer than any history.</summary>
+    /// <summary>An event position beyond the end of any history.</summary>
     public const int Forever = int.MaxValue;
 
     private readonly string[] _rows;
@@ -67,7 +67,9 @@ internal sealed class ValueGraph
     /// <summary>The value after appending a suffix.</summary>
     public int Append(int node, int suffix) => _appends.GetValueOrDefault((node, suffix), Dead);
 
-    /// <summary>The pairs of values that matter where appending the suffix turns one into the other.</summary>
+    /// <summary>
+    /// The pairs of values in the graph for which appending the suffix to the first gives the second.
+    /// </summary>
     public IReadOnlyList<(int From, int To)> EdgesOf(int suffix) => _edgesOfSuffix[suffix];
 
     /// <summary>Records that an answer or an operation may require the value up to the given event position.</summary>

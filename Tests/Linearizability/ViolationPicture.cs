@@ -83,7 +83,10 @@ public static class ViolationPicture
         return page.AppendLine("</svg></body></html>").ToString();
     }
 
-    /// <summary>The misfit, the last operations ordered, and concurrent operations on the same keys.</summary>
+    /// <summary>
+    /// Selects the operations to draw: the one that could not be ordered, the last ones that could, and concurrent
+    /// operations on the same keys.
+    /// </summary>
     private static IEnumerable<HistoryEntry> Window(IReadOnlyList<HistoryEntry> entries, PartVerdict part,
         HistoryEntry misfit, Dictionary<int, int> numbers)
     {

@@ -17,7 +17,7 @@ public sealed record SiloSeat(IPAddress Address, int SiloPort, int GatewayPort, 
         "--gateway-port", GatewayPort.ToString(CultureInfo.InvariantCulture),
     ];
 
-    /// <summary>Seats on this machine's loopback, at ports that are free now.</summary>
+    /// <summary>Creates loopback addresses for the given number of silos, with ports that are currently free.</summary>
     internal static SiloSeat[] OnLoopback(int count) => [.. Enumerable.Range(0, count)
         .Select(_ => new SiloSeat(IPAddress.Loopback, Ports.FreePort(), Ports.FreePort(), []))];
 }

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Simulator;
 /// <summary>Measures how many seeds the simulator needs to find deliberate bugs.</summary>
 internal sealed class BugHunt(SimulationOptions options, TextWriter output)
 {
-    // The results of runs without a bug, by their arguments. Many bugs are found by the same seeds.
+    // Caches the results of control runs without a bug, by their arguments, because one seed often finds many bugs.
     private static readonly ConcurrentDictionary<string, Lazy<string?>> s_without = new();
 
     /// <summary>Prints a line per bug; false if one was not found.</summary>
@@ -34,8 +34,10 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         return found == bugs.Count;
     }
 
-    /// <summary>The default storage of a search: disks, unless the bug needs storage that several processes can
-    /// open.</summary>
+    /// <summary>
+    /// The kind of storage on which to look for a bug by default: disks, unless the bug needs storage that several
+    /// processes can open.
+    /// </summary>
     private static SimulatedStorage StorageOf(FaultPoint bug) => bug == FaultPoint.RoundConfirmedByTheReplaced
         ? SimulatedStorage.Databases
         : SimulatedStorage.Disks;
@@ -55,7 +57,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
             SimulationResult result = Simulation.Run(options with { Seed = firstSeed + (ulong)number });
             if (result.Violations.Count == 0) return true;
             if (FindWithout(result.Options) is { } other)
-                throw new InvalidOperationException($"without the bug, too: {other}");
+                throw new InvalidOperationException($"the run fails without the bug, too: {other}");
             lock (gate)
             {
                 if (!(first?.Options.Seed < result.Options.Seed)) first = result;

@@ -22,7 +22,7 @@ var faults = new Option<string>("--faults")
 };
 var keep = new Option<string?>("--keep")
 {
-    Description = "The numbers of the faults that occur, with commas, or none; the others of the seed are left out.",
+    Description = "The numbers of the faults that occur, comma-separated, or none. All others are skipped.",
 };
 var storage = new Option<string>("--storage")
 {
@@ -103,7 +103,7 @@ static IReadOnlySet<int> ParseNumbers(string list)
 {
     if (list == "none") return new HashSet<int>();
     return list.Split(',', StringSplitOptions.TrimEntries).Select(text => int.TryParse(text, out int number) ? number
-        : throw new FormatException($"--keep takes numbers with commas, not '{text}'.")).ToHashSet();
+        : throw new FormatException($"--keep takes numbers separated by commas, not '{text}'.")).ToHashSet();
 }
 
 static IReadOnlyList<FaultPoint> ParseBugs(string list)

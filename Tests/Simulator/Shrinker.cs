@@ -43,7 +43,7 @@ public static partial class Shrinker
     private static string KindOf(SimulationResult result) =>
         string.Join(' ', Numbers().Replace(result.Violations[0].Split(':')[0], "#").Split(' ', 8).Take(7));
 
-    // Terms, indexes, nodes, checksums.
+    // Matches the numbers in terms, indexes, node names and checksums.
     [GeneratedRegex("[0-9a-f]*[0-9][0-9a-f]*")]
     private static partial Regex Numbers();
 }

@@ -19,16 +19,16 @@ public sealed record SimulationResult
     /// <summary>Entries committed, over all groups.</summary>
     public required long Commits { get; init; }
 
-    /// <summary>The elections of all groups, without the first of each.</summary>
+    /// <summary>The number of elections in all groups, not counting each group's first election.</summary>
     public required int Elections { get; init; }
 
     /// <summary>How often the leader of an idle group was seen to stop sending heartbeats, over all groups.</summary>
     public required int Silences { get; init; }
 
-    /// <summary>Groups that were split off.</summary>
+    /// <summary>The number of groups that splits created.</summary>
     public required int Splits { get; init; }
 
-    /// <summary>Groups that another one took over.</summary>
+    /// <summary>The number of groups that were merged into another group.</summary>
     public required int Merges { get; init; }
 
     /// <summary>How many replicas became voters, not counting each group's initial voters.</summary>

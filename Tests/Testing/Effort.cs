@@ -1,6 +1,8 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>Sizes the tests that repeat random work. Every test runs either way.</summary>
+/// <summary>
+/// Sets how many rounds randomized tests run. A thorough run does more rounds, but a normal run skips no test.
+/// </summary>
 public static class Effort
 {
     /// <summary><c>./test --thorough</c> sets this variable, and CI passes that option.</summary>

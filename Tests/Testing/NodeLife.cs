@@ -17,7 +17,7 @@ internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock cloc
     /// <summary>Null until its storage is open.</summary>
     public StoreNode? Node { get; set; }
 
-    /// <summary>Younger instances of replicas that the node itself does not know yet.</summary>
+    /// <summary>The newer instances of replicas that a test has opened twice. The node does not use them yet.</summary>
     public List<Replica> SecondInstances { get; } = [];
 
     /// <summary>Ticks node and replicas by the node's own clock.</summary>

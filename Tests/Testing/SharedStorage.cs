@@ -10,13 +10,16 @@ public sealed class SharedStorage(INodeStorage inner) : INodeStorage
 {
     private readonly List<TaskCompletionSource> _waiting = [];
 
-    /// <summary>Whether confirmations wait until <see cref="Answer"/>; else they are answered at once.</summary>
+    /// <summary>
+    /// Whether requests to confirm that this process still owns the storage wait until <see cref="Answer"/> is called.
+    /// Otherwise they are answered at once.
+    /// </summary>
     public bool HoldsQuestions { get; set; }
 
     /// <summary>Whether another process has opened the storage.</summary>
     public bool IsTaken { get; set; }
 
-    /// <summary>How many confirmations were requested.</summary>
+    /// <summary>How often the node asked to confirm that it still owns the storage.</summary>
     public int Questions { get; private set; }
 
     public bool NeedsConfirming => true;

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Testing;
 public abstract partial class ShellContract
 {
     [Fact]
-    public Task Put_get_append_and_delete_print_what_they_promise() => ExpectAsync(
+    public Task Put_get_append_and_delete_print_the_documented_output() => ExpectAsync(
         ["put k v", "get k", "append k w", "get k", "append new x", "get new", "del k", "get k", "del k", "put k ''",
             "get k"],
         "OK", "v", "OK", "vw", "OK", "x", "OK", "(nil)", "OK", "OK", "");
@@ -19,7 +19,7 @@ public abstract partial class ShellContract
         "OK", "OK", "OK", "a", "a", "b", "c", "OK", "(nil)", "k\tc", "(1 rows)");
 
     [Fact]
-    public async Task Reads_take_every_consistency()
+    public async Task Reads_accept_every_consistency_level()
     {
         await ExpectAsync(["put k v", "get k --consistency linearizable", "get k --consistency lease",
             "scan k l --consistency lease"], "OK", "v", "v", "k\tv", "(1 rows)");
@@ -79,7 +79,7 @@ get missing --raw"u8.ToArray());
     }
 
     [Fact]
-    public async Task Scan_pages_through_more_than_one_reply_holds()
+    public async Task Scan_returns_all_rows_when_they_need_several_replies()
     {
         string value = new('v', 300_000);
         string[] keys = [.. Enumerable.Range(0, 12).Select(number => $"page-{number:00}")];
@@ -99,7 +99,7 @@ get missing --raw"u8.ToArray());
     public async Task A_batch_over_several_groups_is_applied_in_all()
     {
         string[] keys = await KeyPerGroupAsync();
-        Assert.True(keys.Length > 1, "the host has but one group: this test needs two");
+        Assert.True(keys.Length > 1, "the host has only one group: this test needs two");
         await ExpectAsync([$"batch put '{keys[0]}' 1 put '{keys[1]}' 2", $"get '{keys[0]}'", $"get '{keys[1]}'"],
             "OK", "1", "2");
     }

@@ -115,7 +115,7 @@ public abstract partial class ShellContract : ShellTests
     }
 
     [Fact]
-    public Task Only_bare_words_are_options() => ExpectAsync(
+    public Task Only_unquoted_words_are_parsed_as_options() => ExpectAsync(
         ["put '--cf' \"--raw\"", "get -- --cf", @"get \x2d-cf", "put k -- --", "get k", "put -- -k -v", "get -k"],
         "OK", "--raw", "--raw", "OK", "--", "OK", "-v");
 
@@ -125,7 +125,7 @@ public abstract partial class ShellContract : ShellTests
             "#");
 
     [Fact]
-    public Task Adjacent_pieces_form_one_word() => ExpectAsync(
+    public Task Adjacent_quoted_and_unquoted_pieces_form_one_word() => ExpectAsync(
         [@"put k a'\n'""\n""b", "get k", @"put k 'it'\''s'", "get k", @"put k ""say \""hi\""""", "get k"],
         "OK", @"a\\n\nb", "OK", "it's", "OK", "say \"hi\"");
 

@@ -107,7 +107,7 @@ public abstract partial class ShellContract
     }
 
     [Fact]
-    public async Task Later_rows_of_a_key_win()
+    public async Task Import_keeps_the_last_row_of_a_repeated_key()
     {
         string[] lines = [.. Enumerable.Range(0, 2000).Select(number => $"k{number % 7}\t{number}")];
         File.WriteAllLines(PathOf("rows.tsv"), lines);

@@ -59,7 +59,7 @@ public abstract class ShellControllerContract : ShellTests
     [InlineData("node replace nobody")]
     [InlineData("node drain FIRST")]
     [InlineData("node remove FIRST")]
-    public async Task A_wrong_use_is_refused_with_the_reason(string line)
+    public async Task An_invalid_controller_command_is_refused_with_the_reason(string line)
     {
         string[] groups = await LinesAsync("groups");
         string first = (await NodesAsync())[0];
@@ -107,7 +107,7 @@ public abstract class ShellControllerContract : ShellTests
     }
 
     [Fact]
-    public async Task Commands_are_given_as_a_programs_arguments_too()
+    public async Task Controller_commands_also_work_as_program_arguments()
     {
         (string output, int exitCode) = await ExecuteAsync("groups");
         Assert.Equal((await LinesAsync("groups")).Length, output.TrimEnd('\n').Split('\n').Length);

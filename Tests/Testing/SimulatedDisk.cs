@@ -323,7 +323,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         }
     }
 
-    /// <summary>Takes the space by which a file grows.</summary>
+    /// <summary>Deducts a file's growth from the disk's free space.</summary>
     internal void Grow(SimulatedContent content, long end, string path)
     {
         long grown = Math.Max(0, end - content.Length);

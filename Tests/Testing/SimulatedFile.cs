@@ -67,7 +67,10 @@ internal sealed class SimulatedFile(SimulatedDisk disk, string path, SimulatedCo
     private T Do<T>(DiskOperationKind kind, int length, Func<T> action) =>
         disk.WithFile(life, new DiskOperation(kind, path, length), action);
 
-    /// <summary>Waits for the previous operation, whose result or failure goes to its own caller.</summary>
+    /// <summary>
+    /// Runs an operation after the file's previous operation has ended. A failure of the previous operation is reported
+    /// only to that operation's caller.
+    /// </summary>
     private async ValueTask<T> InOrder<T>(Func<ValueTask<T>> operation)
     {
         Task before = _last;

@@ -19,7 +19,7 @@ public sealed record NetworkFaults
     /// <summary>The probability that a frame takes longer than <see cref="Delay"/>, 0 to 1.</summary>
     public double LongTail { get; init; }
 
-    /// <summary>How long such a frame may take.</summary>
+    /// <summary>The maximum delay of a frame that is chosen for a long-tail delay.</summary>
     public TimeSpan LongTailMost { get; init; } = TimeSpan.FromSeconds(1);
 }
 
@@ -44,14 +44,14 @@ public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
     /// <summary>How many frames nodes received.</summary>
     public long Delivered { get; private set; }
 
-    /// <summary>How many were lost: by chance, by a cut, or because their receiver was down or paused too
+    /// <summary>How many frames were lost: by chance, by a cut, or because their receiver was down or paused too
     /// long.</summary>
     public long Dropped { get; private set; }
 
-    /// <summary>How many were sent twice.</summary>
+    /// <summary>How many frames were sent twice.</summary>
     public long Duplicated { get; private set; }
 
-    /// <summary>How many took longer than usual; see <see cref="NetworkFaults.LongTail"/>.</summary>
+    /// <summary>How many frames took longer than usual; see <see cref="NetworkFaults.LongTail"/>.</summary>
     public long Delayed { get; private set; }
 
     /// <summary>

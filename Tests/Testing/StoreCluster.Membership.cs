@@ -19,7 +19,9 @@ public sealed partial class StoreCluster
         .Where(descriptor => descriptor.Replicas.Count > 0)
         .MaxBy(descriptor => (descriptor.RangeVersion, descriptor.ConfigVersion));
 
-    /// <summary>Starts a node that none of the others knows; it waits until they let it in.</summary>
+    /// <summary>
+    /// Starts a new node that the cluster does not know yet. The node waits until the cluster admits it.
+    /// </summary>
     public void StartJoiningNode(NodeName name)
     {
         _joined.Add(name);
@@ -82,7 +84,7 @@ public sealed partial class StoreCluster
         RunUntil(() => IsDone(group, change), end - Time.Now, $"{change} is done");
     }
 
-    /// <summary>Asks a group's leader once.</summary>
+    /// <summary>Sends a membership change to a group's leader once, without retrying.</summary>
     public Task<MembershipAnswer> ChangeMembersOnceAsync(GroupId group, MembershipChange change) =>
         LeaderOf(group) is { } leader && Nodes[leader].Find(group) is { } replica
             ? replica.ChangeMembershipAsync(change)

@@ -42,7 +42,7 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
             await Task.Delay(_random.Next(40), CancellationToken.None);
             Awaited = $"fault {kind} to end";
             await BreakAsync(kind, end);
-            Awaited = $"the store to be whole after fault {kind}";
+            Awaited = $"the store to recover after fault {kind}";
             await WaitUntilHealedAsync(end);
             _counts[kind]++;
             Awaited = "the next fault";
@@ -78,7 +78,7 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
             await Task.Delay(HealPoll, end);
         }
         while (watch.Elapsed < options.HealLimit);
-        throw new ChaosException($"Still wrong {watch.Elapsed.TotalSeconds:F0} s after the fault ended: "
+        throw new ChaosException($"Still unhealthy {watch.Elapsed.TotalSeconds:F0} s after the fault ended: "
             + string.Join("; ", problems));
     }
 

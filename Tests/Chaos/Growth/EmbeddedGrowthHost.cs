@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Growth;
 
-/// <summary>All nodes in this process, with real files.</summary>
+/// <summary>Hosts a growth run with all nodes in this process, storing their data in real files.</summary>
 public sealed class EmbeddedGrowthHost(string directory, int clients, bool verbose) : IGrowthHost
 {
     private readonly ILoggerFactory _loggers = LoggerFactory.Create(builder => builder
@@ -31,7 +31,7 @@ public sealed class EmbeddedGrowthHost(string directory, int clients, bool verbo
     public IKeyValueStore StoreOf(int client) => _stores[client];
 
     public Task AddNodeAsync(Action<string> say, CancellationToken cancellation) =>
-        throw new NotSupportedException("The shell's 'node add' starts nodes of this process.");
+        throw new NotSupportedException("On the embedded host, add nodes with the shell command 'node add'.");
 
     public async ValueTask DisposeAsync()
     {

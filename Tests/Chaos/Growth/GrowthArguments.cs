@@ -18,23 +18,23 @@ public sealed class GrowthArguments
 {
     private readonly Option<int> _groups = StrictCommandLine.Number("--groups", 16, 4, 256, "Groups to grow to.");
     private readonly Option<int> _rows = StrictCommandLine.Number("--rows", 20_000, 1000, 1_000_000,
-        "Rows to begin with.");
+        "Number of rows to write before measuring.");
     private readonly Option<int> _valueBytes = StrictCommandLine.Number("--value-bytes", 1024, 1, 65_536,
-        "Bytes of the value of each.");
+        "Size of each row's value in bytes.");
     private readonly Option<double> _rest = StrictCommandLine.Number("--rest", 20.0, 1, 3600,
-        "Seconds to measure at rest, before and after.");
+        "Seconds to measure latency at rest, before and after the growth.");
     private readonly Option<double> _evenOut = StrictCommandLine.Number("--even-out", 300.0, 1, 86_400,
-        "Seconds within which leaders and bytes must be even after the nodes came.");
+        "Seconds within which leaders and bytes must be even after the new nodes have joined.");
     private readonly Option<int> _clients = StrictCommandLine.Number("--clients", 8, 1, 256, "Clients with histories.");
     private readonly Option<double> _rate = StrictCommandLine.Number("--rate", 400.0, 1, 100_000,
         "Operations a second, of all clients together.");
-    private readonly Option<int> _seed = StrictCommandLine.Number("--seed", 1, 0, int.MaxValue, "Draws the load.");
+    private readonly Option<int> _seed = StrictCommandLine.Number("--seed", 1, 0, int.MaxValue, "Random seed.");
 
     private readonly Option<bool> _verbose = new("--verbose") { Description =
-        "Elections, decisions and the like on standard error." };
+        "Logs elections, controller decisions and similar events to standard error." };
 
     public GrowthArguments() => Command =
-        new Command("grow", "Grows a cluster under load, and checks that no client notices but by speed.")
+        new Command("grow", "Grows a cluster under load, and checks that only the clients' latency is affected.")
     {
         _groups, _rows, _valueBytes, _rest, _evenOut, _clients, _rate, _seed, _verbose,
     };

@@ -58,7 +58,7 @@ public sealed class GrowthLoad(
             if (early > TimeSpan.Zero)
                 await Task.Delay(early, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested) return;
-            // A client does not catch up on turns that it missed while it waited for an answer.
+            // If a slow answer puts the client behind schedule, it does not send extra requests to catch up.
             due = due + period > Elapsed ? due + period : Elapsed;
             int window = number * stores.Count / OperationsPerHistory;
             await ExecuteAsync(client, window, Draw(random, window, $"{client}.{number} ", seen), seen);

@@ -172,7 +172,7 @@ public sealed class GrowthRun(IGrowthHost host, GrowthPlan plan, string director
         print($"requests {load.Answered + tally.Acknowledged + failed}, failed {failed}");
         foreach (string failure in load.Failures) Fail(failure);
         if (tally.Refused + tally.Unknown > 0)
-            Fail($"of the writers' requests {tally.Refused} were refused and {tally.Unknown} have an unknown outcome");
+            Fail($"{tally.Refused} unique writes were refused and {tally.Unknown} have an unknown outcome");
 
         int number = 0;
         foreach (History history in load.Histories) Check(++number, history.Entries());

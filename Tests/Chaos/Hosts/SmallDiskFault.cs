@@ -13,7 +13,7 @@ namespace Orleans.Raft.Chaos;
 public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore store,
     Func<Task<IReadOnlyList<NodeReport>>> statusAsync, Func<CancellationToken, Task> restartAsync)
 {
-    /// <summary>Room for some log segments, including those about to be released.</summary>
+    /// <summary>The minimum disk size. It holds several log segments, including those about to be released.</summary>
     private const long LeastDiskBytes = 32 << 20;
 
     /// <summary>
@@ -22,14 +22,19 @@ public sealed class SmallDiskFault(SmallDisk disk, string node, IKeyValueStore s
     /// </summary>
     private const double BytesPerOperation = 32;
 
-    /// <summary>Enough for days at the usual rate, at five bytes per operation.</summary>
+    /// <summary>
+    /// The maximum disk size. At five bytes per operation, it lasts for days at the usual request rate.
+    /// </summary>
     private const long MostDiskBytes = 512 << 20;
 
     private const int Writes = 96;
     private const int WriteBytes = 64 << 10;
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The smallest disk that suffices for a run of this length. A full disk uses that much memory.</summary>
+    /// <summary>
+    /// The smallest disk size that suffices for a run of this length. The disk is held in memory, so filling it uses
+    /// that much RAM.
+    /// </summary>
     public static long DiskBytes(TimeSpan duration, double operationsPerSecond) =>
         (long)Math.Min(MostDiskBytes, LeastDiskBytes + BytesPerOperation * operationsPerSecond * duration.TotalSeconds);
 

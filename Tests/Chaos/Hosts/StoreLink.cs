@@ -13,7 +13,7 @@ public sealed class StoreLink(int clients) : IDisposable
     private RemoteStore[]? _stores;
 
     /// <summary>The process that was started last.</summary>
-    public StoreProcess Process => _process ?? throw new InvalidOperationException("Nothing was started.");
+    public StoreProcess Process => _process ?? throw new InvalidOperationException("The store is not started.");
 
     public IKeyValueStore StoreOf(int client) => Stores[client];
 

@@ -19,11 +19,11 @@ internal sealed class LedgerArguments
     private readonly Option<int> _acknowledgements = StrictCommandLine.Number("--acks", 50_000, 1, 1_000_000_000,
         "Acknowledged writes to reach.");
     private readonly Option<ulong> _seed = StrictCommandLine.Number<ulong>("--seed", 1, 0, ulong.MaxValue,
-        "Draws the writes.");
+        "Random seed for the writes.");
     private readonly Option<string?> _data = new("--data") { Description =
         "Default: a new temporary directory, removed if nothing is lost." };
     private readonly Option<double?> _within = StrictCommandLine.Number("--recover-within", 0.001, 3600,
-        "Fails if after a kill some group takes no write for more seconds. The rule for --host silos is 2.");
+        "Fails if a group accepts no write within this many seconds of a kill. The target for --host silos is 2.");
 
     public LedgerArguments()
     {

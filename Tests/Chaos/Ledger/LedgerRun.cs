@@ -150,7 +150,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
             if (book.IsAcknowledged(write) && !matches)
                 lost.Add($"{LedgerBook.KeyOf(write)}: expected {book.ValueOf(write)}, found {value}");
             else if (!book.IsAcknowledged(write) && matches) extra++;
-            else if (!matches && value != "(nil)") lost.Add($"{LedgerBook.KeyOf(write)}: never written so: {value}");
+            else if (!matches && value != "(nil)") lost.Add($"{LedgerBook.KeyOf(write)}: unexpected value: {value}");
         }
         return new LedgerResult(kills, book.Written, book.Acknowledged, extra, lost, _recoveries);
     }

@@ -21,7 +21,10 @@ public sealed class Pace(double perSecond)
     private TimeSpan _begin;
     private int _left = Burst;
 
-    /// <summary>Waits for the caller's turn, or until it is told to stop. Missed turns are not made up for.</summary>
+    /// <summary>
+    /// Waits until the caller may send its next operation, or until cancellation. A caller that falls behind the rate
+    /// does not catch up.
+    /// </summary>
     public async Task TurnAsync(CancellationToken stop)
     {
         TimeSpan wait;

@@ -31,13 +31,13 @@ public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : 
     }
 
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException("Batches do not go through the pipe.");
+        throw new NotSupportedException("The pipe protocol does not support batches.");
 
     public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default)
     {
         if (options.Family != default)
-            throw new NotSupportedException("Only the default family goes through the pipe.");
+            throw new NotSupportedException("The pipe supports only the default column family.");
         return PipeText.Bytes((await ReadAsync("get", PipeText.Word(key), $"{options.Consistency}"))[0]);
     }
 
@@ -45,7 +45,7 @@ public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : 
         ScanOptions options = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         if (options.Family != default || options.Consistency != default)
-            throw new NotSupportedException("Only linearizable scans go through the pipe.");
+            throw new NotSupportedException("The pipe protocol supports only linearizable scans.");
         string[] answer = await ReadAsync("scan", PipeText.Word(start), PipeText.Word(end),
             options.Limit.ToString(CultureInfo.InvariantCulture), options.Reverse ? "1" : "0");
         for (int i = 0; i + 1 < answer.Length; i += 2)
@@ -54,7 +54,7 @@ public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : 
 
     private async Task<string[]> WriteAsync(ColumnFamily family, string verb, params string[] words)
     {
-        if (family != default) throw new NotSupportedException("Only the default family goes through the pipe.");
+        if (family != default) throw new NotSupportedException("The pipe supports only the default column family.");
         StoreProcess process = await upAsync();
         try
         {

@@ -99,7 +99,7 @@ public sealed class StoreProcess : IDisposable
         await _sending.WaitAsync();
         try
         {
-            // If the child is gone, the reader ends the call.
+            // If the child has exited, the task that reads its replies fails this call.
             await _process.SendAsync(line);
         }
         finally

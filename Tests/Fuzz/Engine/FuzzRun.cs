@@ -13,7 +13,7 @@ internal sealed record FuzzResult(FuzzTarget Target, long Inputs, long Accepted,
         + $"{Time.TotalSeconds,10:0.0} {LargestAllocation,20} {Slowest.TotalMilliseconds,12:0.0}";
 }
 
-/// <summary>An input that was not dealt with as documented.</summary>
+/// <summary>An input that the code under test mishandled, and the resulting exception.</summary>
 internal sealed record FuzzFinding(FuzzCase Case, Exception Failure)
 {
     public override string ToString()

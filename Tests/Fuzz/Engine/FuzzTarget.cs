@@ -9,7 +9,7 @@ internal readonly record struct Reading(bool IsAccepted, object? Content = null)
     public static readonly Reading Refused;
 }
 
-/// <summary>An input that was not dealt with as documented.</summary>
+/// <summary>Thrown when the code under test does not handle an input as documented.</summary>
 internal sealed class FindingException(string message) : Exception(message);
 
 /// <summary>
@@ -69,6 +69,6 @@ internal abstract class FuzzTarget
     {
         if (input.SequenceEqual(written)) return;
         if (!oneForm && written.Length < input.Length) return;
-        throw new FindingException($"accepted, but written back as {Convert.ToHexStringLower(written)}");
+        throw new FindingException($"the input was accepted, but re-encoded as {Convert.ToHexStringLower(written)}");
     }
 }

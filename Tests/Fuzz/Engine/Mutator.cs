@@ -7,7 +7,7 @@ internal static class Mutator
 {
     private const int LongestInput = 64 << 10;
 
-    /// <summary>Between one and four changes.</summary>
+    /// <summary>Returns the input with one to four random mutations applied.</summary>
     public static byte[] Mutate(FuzzRandom random, byte[] input, byte[] other)
     {
         for (int left = 1 + random.Below(4); left > 0; left--) input = Change(random, input, other);
@@ -56,7 +56,7 @@ internal static class Mutator
         return [.. repeated];
     }
 
-    /// <summary>A length or count that is off by a little.</summary>
+    /// <summary>Changes a number in the input slightly, to imitate a wrong length or count.</summary>
     private static byte[] Add(FuzzRandom random, byte[] input, int at)
     {
         byte[] changed = [.. input];

@@ -19,18 +19,18 @@ internal sealed class RunArguments
 
     private readonly Option<string[]> _targets;
     private readonly Option<long> _inputs = StrictCommandLine.Number("--inputs", 1_000_000, 1, MostInputs,
-        "Inputs over all targets, shared out by their weight.");
+        "Total number of inputs, divided among the targets by weight.");
     private readonly Option<ulong> _seed = StrictCommandLine.Number<ulong>("--seed", 1, 0, ulong.MaxValue,
-        "Draws the inputs.");
+        "Random seed for the inputs.");
     private readonly Option<long?> _number = StrictCommandLine.Number("--number", 0, long.MaxValue,
-        "Runs this one input of the target.");
+        "Runs only the target's input with this number.");
     private readonly Option<double?> _minutes = StrictCommandLine.Number("--minutes", 0.001, 100_000,
-        "Stops after so long, whatever was asked for.");
+        "Stops after this many minutes, even if inputs remain.");
 
     /// <param name="targets">The names of all targets.</param>
     public RunArguments(IReadOnlyCollection<string> targets)
     {
-        _targets = StrictCommandLine.List("--target", "Which targets, with commas; all without it.", targets);
+        _targets = StrictCommandLine.List("--target", "Targets to run, comma-separated (default: all).", targets);
         Root = new RootCommand("Feeds everything that reads bytes or text from outside with valid, damaged and forged "
             + "inputs. Exit 1 on a finding.") { _targets, _inputs, _seed, _number, _minutes };
     }

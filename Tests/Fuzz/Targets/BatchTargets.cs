@@ -75,7 +75,7 @@ internal static class FuzzBatches
 
     private static readonly GroupDescriptor NeighbourRange = new(new GroupId(2), [(byte)'g'], [], 2, 0, []);
 
-    /// <summary>The merge content of a neighbouring group, sometimes damaged.</summary>
+    /// <summary>Generates the data that a neighbouring group hands over in a merge, sometimes damaged.</summary>
     private static byte[] Neighbour(FuzzRandom random)
     {
         var state = new GroupState(NeighbourRange, Limits);
@@ -172,14 +172,14 @@ internal static class FuzzBatches
     }
 }
 
-/// <summary>One operation.</summary>
+/// <summary>Fuzzes the parser of a single encoded operation.</summary>
 internal sealed class OperationTarget : FuzzTarget
 {
     public override string Name => "operation";
 
     public override int Weight => 20;
 
-    public override bool GeneratesValid => false; // Some exceed the limits.
+    public override bool GeneratesValid => false; // Some generated operations exceed the limits.
 
     public override byte[] Generate(FuzzRandom random) => FuzzBatches.Any(random);
 
@@ -233,7 +233,7 @@ internal sealed class OperationTarget : FuzzTarget
     }
 }
 
-/// <summary>The payload of a log entry.</summary>
+/// <summary>Fuzzes the parser of command batches, which are the payload of log entries.</summary>
 internal sealed class CommandBatchTarget : FuzzTarget
 {
     public override string Name => "command-batch";
@@ -271,7 +271,7 @@ internal sealed class CommandBatchTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 2_000;
 }
 
-/// <summary>Gets and scans.</summary>
+/// <summary>Fuzzes the parser of read batches, which hold gets and scans.</summary>
 internal sealed class ReadBatchTarget : FuzzTarget
 {
     public override string Name => "read-batch";
@@ -310,7 +310,7 @@ internal sealed class ReadBatchTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 2_000;
 }
 
-/// <summary>A group's batch of answers.</summary>
+/// <summary>Fuzzes the parser of the answer batches that a group returns.</summary>
 internal sealed class AnswerBatchTarget : FuzzTarget
 {
     public override string Name => "answer-batch";
@@ -352,7 +352,7 @@ internal sealed class AnswerBatchTarget : FuzzTarget
         RequireSame(input, Written(input));
     }
 
-    // An answer of one byte, or a row of two, takes eighty bytes in memory.
+    // A one-byte answer or a two-byte row in the input takes eighty bytes in memory.
     public override long AllocationBound(int inputLength) => 3_000 + (120L * inputLength);
 
     private static byte[] Written(byte[] input)

@@ -35,7 +35,7 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
         return FuzzArguments.Encode([.. arguments, .. Words(random)]);
     }
 
-    /// <summary>Mostly typing mistakes, sometimes damaged bytes.</summary>
+    /// <summary>Usually adds a typing mistake to the command line, and sometimes corrupts its bytes.</summary>
     public override byte[] Mutate(FuzzRandom random, byte[] input, byte[] other)
     {
         if (random.OneIn(4)) return base.Mutate(random, input, other);
@@ -113,7 +113,7 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
 
     protected static void RequireNothing(string[] rest)
     {
-        if (rest.Length > 0) throw new FindingException($"'{rest[0]}' was passed over");
+        if (rest.Length > 0) throw new FindingException($"'{rest[0]}' was silently ignored");
     }
 
     private static void RequireOneLine(string problem)

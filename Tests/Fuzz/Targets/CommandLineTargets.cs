@@ -32,7 +32,7 @@ internal sealed class EmbeddedOptionsTarget : CommandLineTarget
 
     public override string Name => "embedded-options";
 
-    // A plan of 4,096 groups has a record of some hundred KiB.
+    // The bound is high because the formation record for 4,096 groups takes several hundred KiB.
     public override long AllocationBound(int inputLength) => 8_000_000 + (5_000L * inputLength);
 
     protected override object? Meaning(ParseResult parsed)
@@ -73,7 +73,7 @@ internal sealed class EmbeddedOptionsTarget : CommandLineTarget
     }
 }
 
-/// <summary>The command line of the ledger, a command of chaos.</summary>
+/// <summary>Fuzzes the command line of the chaos program's <c>ledger</c> subcommand.</summary>
 internal sealed class LedgerOptionsTarget : CommandLineTarget
 {
     private readonly LedgerArguments _arguments;

@@ -201,7 +201,7 @@ internal sealed class DescriptorTarget : FuzzTarget
         if (reading.IsAccepted) RequireSame(input, ((GroupDescriptor)reading.Content!).Encode());
     }
 
-    // A replica of two bytes takes sixteen bytes and a name in memory.
+    // A replica that is encoded in two bytes takes sixteen bytes in memory, plus its node's name.
     public override long AllocationBound(int inputLength) => 3_000 + (40L * inputLength);
 }
 
@@ -226,7 +226,8 @@ internal sealed class ConfigurationTarget : FuzzTarget
             configuration.Outgoing);
     }
 
-    // A member of three bytes takes sixteen bytes and a name in memory. Sorting and look-ups take more.
+    // A member that is encoded in three bytes takes sixteen bytes in memory, plus its node's name. Sorting and look-ups
+    // allocate more.
     public override long AllocationBound(int inputLength) => 4_000 + (150L * inputLength);
 }
 

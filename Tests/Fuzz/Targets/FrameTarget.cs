@@ -93,7 +93,7 @@ internal sealed class FrameTarget : FuzzTarget
         }
     }
 
-    // An entry of three bytes takes a record of forty bytes and its own array in memory.
+    // A log entry that is encoded in three bytes is parsed into a forty-byte record and a separate array.
     public override long AllocationBound(int inputLength) => 2_000 + (40L * inputLength);
 
     private IEnumerable<string> Bodies(Reading reading)

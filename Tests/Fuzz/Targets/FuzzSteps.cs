@@ -5,7 +5,10 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>Generates transactions, and the steps of transactions that span several groups.</summary>
 internal static class FuzzSteps
 {
-    /// <summary>Ids and epochs are few, so that steps often refer to the same transaction.</summary>
+    /// <summary>
+    /// Generates a random transaction or step. It uses only a few distinct ids and epochs, so that steps often refer to
+    /// the same transaction.
+    /// </summary>
     public static byte[] Any(FuzzRandom random)
     {
         var id = new TransactionId(1, (ulong)random.Below(3));

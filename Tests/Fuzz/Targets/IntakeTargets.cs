@@ -19,7 +19,7 @@ internal sealed class FrameIntakeTarget : FuzzTarget
 
     public override bool IsChecksummed => true;
 
-    // Generated frames also have addresses that are refused.
+    // Some generated frames carry addresses that the node must refuse.
     public override bool GeneratesValid => false;
 
     private StoreNode Node => _node ??= Form();
@@ -138,7 +138,7 @@ internal sealed class FormationIntakeTarget : FuzzTarget
             throw new FindingException("a record for another disk was accepted");
     }
 
-    // Plans, records and frames are written several times for the answers.
+    // To answer a frame, the node serializes plans, records and frames several times.
     public override long AllocationBound(int inputLength) => 80_000 + (200L * inputLength);
 
     private sealed class RefusalLog : ILogger

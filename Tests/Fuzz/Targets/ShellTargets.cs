@@ -3,7 +3,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>Lines as people and scripts write them.</summary>
+/// <summary>Generates shell input lines like those that people and scripts write.</summary>
 internal static class FuzzLines
 {
     private static readonly string[] s_names =
@@ -80,7 +80,7 @@ internal static class FuzzLines
         Encoding.UTF8.GetBytes($"\"{ByteText.Escape(bytes).Replace("\"", "\\\"", StringComparison.Ordinal)}\"");
 }
 
-/// <summary>Quotes, escapes and options of one line.</summary>
+/// <summary>Fuzzes how the shell parses the quotes, escapes and options of one line.</summary>
 internal sealed class ShellWordsTarget : FuzzTarget
 {
     public override string Name => "shell-words";
@@ -272,7 +272,7 @@ internal sealed class LineReaderTarget : FuzzTarget
         return lines;
     }
 
-    /// <summary>Gives a few bytes at a time.</summary>
+    /// <summary>A stream that returns only a few bytes per read.</summary>
     private sealed class Trickle(byte[] bytes) : MemoryStream(bytes)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>

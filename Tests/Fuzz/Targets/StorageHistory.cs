@@ -154,8 +154,10 @@ internal sealed class StorageHistory
         }
     }
 
-    /// <summary>One replica that writes as a core does: entries in order, sometimes truncating, sometimes a
-    /// snapshot.</summary>
+    /// <summary>
+    /// Writes to one replica's storage as the Raft core would: it appends entries in order, and sometimes truncates the
+    /// log or stores a snapshot.
+    /// </summary>
     private sealed class Writer(IReplicaStorage replica) : IPersistenceObserver
     {
         private ulong _last;

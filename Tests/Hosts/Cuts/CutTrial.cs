@@ -110,7 +110,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
         }
     }
 
-    /// <summary>Checks that the minority answers none of these calls.</summary>
+    /// <summary>Makes one call with each probe, and checks that the cut-off minority answers none of them.</summary>
     private static async Task RefuseAllAsync(GroupProbe[] probes)
     {
         string?[] reasons = await Task.WhenAll(probes.Select(probe => probe.CallAsync()));

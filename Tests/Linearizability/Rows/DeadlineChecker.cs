@@ -15,8 +15,10 @@ public sealed record DeadlineChecker
     /// <summary>How far the nodes' clocks jump ahead in all. Rows may expire that much earlier.</summary>
     public TimeSpan Jumps { get; init; }
 
-    /// <summary>How much time the group of a key may have lost to faults between two moments. Null if that is not
-    /// known; late reads are not looked for then.</summary>
+    /// <summary>
+    /// Returns how far faults may have delayed the expiry clock of a key's group between two moments. If this property
+    /// is null, the checker does not look for rows that were served after their deadline.
+    /// </summary>
     public Func<string, TimeSpan, TimeSpan, TimeSpan>? LostTime { get; init; }
 
     /// <summary>Describes an anomaly; null if there is none.</summary>

@@ -1,9 +1,10 @@
 namespace Orleans.Raft.Linearizability;
 
 /// <summary>
-/// The changes that a watcher received from one start to the next. Resuming by a token does not count as a start.
+/// The changes that a watcher received between one start of its watch and the next. Resuming the watch from a token
+/// does not count as a start.
 /// </summary>
-/// <param name="Started">When the start arrived.</param>
+/// <param name="Started">When the watcher was notified that the watch had started.</param>
 public sealed record WatchPeriod(long Started, IReadOnlyList<RowObservation> Changes);
 
 /// <summary>Checks that a watcher received every change once, and the changes of each key in order.</summary>

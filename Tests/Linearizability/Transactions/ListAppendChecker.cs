@@ -87,7 +87,10 @@ public sealed class ListAppendChecker
             place < _longest[key].Elements.Count ? [_longest[key].Elements[place]] : unread[key];
     }
 
-    /// <summary>Leaves out the edges that follow from others. A transaction gets about one edge per client.</summary>
+    /// <summary>
+    /// The dependencies between transactions of which one was answered before the other began. Edges implied by
+    /// transitivity are left out, so each transaction gets about one edge per client.
+    /// </summary>
     private static IEnumerable<Dependency> RealTimeDependencies(ListTransaction[] committed)
     {
         var answered = new Queue<ListTransaction>(committed

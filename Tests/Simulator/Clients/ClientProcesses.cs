@@ -16,7 +16,7 @@ internal sealed class ClientProcesses(StoreCluster cluster)
     private readonly List<ClientProcess> _all = [];
     private readonly List<Running<bool>> _deaths = [];
 
-    // The transactions whose decision was sent, but no finish yet.
+    // The transactions whose client has sent the decision step, but no finish step yet.
     private readonly Dictionary<TransactionId, CommitUnderWay> _deciding = [];
 
     /// <summary>

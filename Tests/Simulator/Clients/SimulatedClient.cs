@@ -140,7 +140,9 @@ internal sealed class SimulatedClient(int number, ClientProcess process, Workloa
         if (unknown.InnerException is { } fault) throw new InvalidOperationException("A client broke.", fault);
     }
 
-    /// <summary>The value may be old, so the only check is that the read is answered or refused.</summary>
+    /// <summary>
+    /// Makes a stale read. Its value may be old, so the only check is that the read is answered or refused.
+    /// </summary>
     private async Task ReadStaleAsync()
     {
         string key = workload.SharedKeys[random.Next(workload.SharedKeys.Count)];

@@ -12,7 +12,7 @@ internal sealed class Workload
 
     private const int LongValueBytes = 1500;
 
-    // All keys form one partition, because they move between groups.
+    // The history puts all keys in one partition, because splits and merges move keys between groups.
     private const string Store = "store";
 
     private readonly byte[][] _prefixes;
@@ -68,7 +68,7 @@ internal sealed class Workload
             < 44 => Operation.Put(Store, key, next()),
             < 53 => Operation.Append(Store, key, next()),
             < 57 => Operation.Delete(Store, key),
-            // Usually expects the value last read, so that some succeed.
+            // Usually expect the value last read, so that some compare-and-sets succeed.
             _ => Operation.CompareAndSet(Store, key, random.Next(10) == 0 ? null : lastRead(),
                 random.Next(8) == 0 ? null : next()),
         };

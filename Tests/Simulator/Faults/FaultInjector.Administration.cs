@@ -36,8 +36,10 @@ internal sealed partial class FaultInjector
         return false; // The request is counted later, when it has completed.
     }
 
-    /// <summary>Makes snapshots of the new group fail on one node for lack of room, so the parent's log is needed for
-    /// longer.</summary>
+    /// <summary>
+    /// Makes the snapshots of a split-off group fail on one node for lack of disk space. That node must then keep the
+    /// parent group's log for longer.
+    /// </summary>
     private NodeName? CrowdOutChild(string key, Random random)
     {
         const int MostIds = 4;
@@ -200,7 +202,7 @@ internal sealed partial class FaultInjector
     /// <summary>Removes a running node once no group needs it; false if the cluster refuses.</summary>
     private async Task<bool> RemoveAsync(NodeName name)
     {
-        // An accepted removal cannot be undone, and a lost answer may have been the acceptance.
+        // A removal cannot be undone once accepted. If no answer arrives, the controller may still have accepted it.
         AdministrationAnswer? answer = await _administrator.AskOnceAsync(new RemoveNodeRequest(name));
         if (answer?.Status == AdministrationStatus.Refused)
         {
@@ -273,13 +275,16 @@ internal sealed partial class FaultInjector
         _loss.Begin(name, fault.Kind);
     }
 
-    /// <summary>A node that the others can do without; null if there are too few.</summary>
+    /// <summary>
+    /// Picks a node to drain or remove, and marks it as leaving. Returns null if no node can be spared, or if the
+    /// chosen node has not joined yet.
+    /// </summary>
     private NodeName? PickLeaving(Random random)
     {
         NodeName[] staying = Staying;
         if (staying.Length <= FewestNodes || _leaving.Count > 1) return null;
         NodeName name = staying[random.Next(staying.Length)];
-        // A node that has not joined yet has nothing to lose.
+        // A node that has not joined yet holds no replicas to move away.
         if (!_cluster.IsFormed(name)) return null;
         _leaving.Add(name);
         return name;

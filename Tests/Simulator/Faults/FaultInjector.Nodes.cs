@@ -20,7 +20,7 @@ internal sealed partial class FaultInjector
     // The pending crash, which waits for a message to be sent. A newer crash replaces it.
     private Moment? _moment;
 
-    /// <summary>A crash that waits for a node to send something.</summary>
+    /// <summary>A planned crash that happens when the victim next sends a given type of Raft message.</summary>
     private sealed record Moment(Fault Fault, NodeName Victim, Type Promise, CrashLoss Loss, bool HasCome = false);
 
     private bool CrashOne(Fault fault, Random random, CrashLoss loss)
@@ -285,7 +285,7 @@ internal sealed partial class FaultInjector
         return true;
     }
 
-    /// <summary>Even a healthy disk takes some time.</summary>
+    /// <summary>Gives a node's disk the small latency of a healthy disk.</summary>
     private void CalmDisk(NodeName name) =>
         _cluster.MediumOf(name).SlowDown(_cluster.Time, TimeSpan.Zero, _calmDiskLatency);
 

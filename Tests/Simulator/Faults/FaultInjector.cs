@@ -49,7 +49,7 @@ internal sealed partial class FaultInjector
         _network = new NetworkDamage(cluster, trace);
     }
 
-    /// <summary>How often each kind really happened.</summary>
+    /// <summary>How often each kind of fault actually took effect.</summary>
     public IReadOnlyDictionary<FaultKind, int> Counts => _outcomes.Counts;
 
     /// <summary>The node whose disk is gone, until it is replaced or removed; one at a time.</summary>
@@ -69,7 +69,7 @@ internal sealed partial class FaultInjector
     {
         IEnumerable<string> down = _cluster.AllNames.Where(name => !_cluster.IsFormed(name)).Select(n => $"{n} is down");
         IEnumerable<string> doubled = _cluster.AllNames.Where(name => _cluster.EarlierOf(name) is not null)
-            .Select(name => $"the earlier opening of {name} goes on");
+            .Select(name => $"the earlier process of {name} is still running");
         return $"{string.Join(", ", _outcomes.DescribeBegun().Concat(down).Concat(doubled))}; "
             + $"{_outcomes.Repairs} repairs, lost {Lost?.ToString() ?? "none"}";
     }
@@ -189,7 +189,7 @@ internal sealed partial class FaultInjector
     private NodeName? PickStaying(Random random) =>
         PickUp(random) is { } name && !_leaving.Contains(name) && _cluster.IsFormed(name) ? name : null;
 
-    /// <summary>All nodes, often with a leader first.</summary>
+    /// <summary>All nodes in random order, often with a group's leader first.</summary>
     private NodeName[] Shuffled(Random random)
     {
         NodeName[] names = [.. _cluster.AllNames];

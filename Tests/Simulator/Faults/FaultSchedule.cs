@@ -39,7 +39,7 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         FaultKind[] kinds = [.. options.Faults
             .Where(kind => !IsAsked(kind) && kind != FaultKind.InterruptedCommit && IsOf(options.StorageUsed, kind))];
         random.Shuffle(kinds);
-        // Half of the runs have no clock jumps, so that lease reads meet all other faults.
+        // Clock jumps rule out lease reads. Half of the runs omit them, to test lease reads under all other faults.
         if (random.Next(2) == 0) kinds = [.. kinds.Where(kind => kind != FaultKind.ClockJump)];
         // Some runs repeat a few kinds of faults often; other runs use all kinds.
         int few = Math.Min(kinds.Length, mix switch { FaultMix.Calm => 6, FaultMix.Rough => 9, _ => kinds.Length });
@@ -115,7 +115,7 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         }
     }
 
-    /// <summary><c>PowerLoss</c> is <c>power-loss</c>.</summary>
+    /// <summary>The command-line name of a fault kind, such as <c>power-loss</c> for <c>PowerLoss</c>.</summary>
     public static string NameOf(FaultKind kind)
     {
         var name = new StringBuilder();

@@ -54,7 +54,9 @@ internal sealed class FaultTimeline(StoreCluster cluster, FaultSchedule schedule
         }
     }
 
-    /// <summary>Killing a node lets the others run for a moment. The checker must see their disks before the next fault
-    /// takes one of them away.</summary>
+    /// <summary>
+    /// Checks the invariants between two faults. Killing a node lets the other nodes run briefly, and the checker must
+    /// see what they wrote before the next fault destroys one of their disks.
+    /// </summary>
     private void LookBeforeNext() => invariants.Check();
 }

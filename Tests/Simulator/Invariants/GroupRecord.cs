@@ -25,17 +25,21 @@ internal sealed class GroupRecord(GroupId group)
     /// <summary>The checksums of the state at some applied indexes.</summary>
     public Dictionary<LogIndex, (uint Checksum, NodeName Of)> Digests { get; } = [];
 
-    /// <summary>The newest descriptor that any replica has applied; null before the first. Both its versions grow along
-    /// the log.</summary>
+    /// <summary>
+    /// The newest descriptor that any replica has applied; null if none was seen yet. Its range version and
+    /// configuration version never decrease as the log is applied.
+    /// </summary>
     public GroupDescriptor? Descriptor { get; set; }
 
-    /// <summary>The group that took over all its keys; null if none did.</summary>
+    /// <summary>The group that this group was merged into; null if it was not merged away.</summary>
     public GroupId? MergedInto { get; set; }
 
     public SortedDictionary<Term, NodeName> Leaders { get; } = [];
 
-    /// <summary>The replicas by id and node. If the addition of a replica was lost, its id may be used on a second
-    /// node.</summary>
+    /// <summary>
+    /// The replicas, by id and node. The id alone is not unique: if the log entry that added a replica was lost, the
+    /// same id may be assigned on another node.
+    /// </summary>
     public SortedDictionary<(ReplicaId Id, NodeName Node), ReplicaRecord> Replicas { get; } = [];
 
     /// <summary>Its replicas that were voters at any time.</summary>

@@ -8,7 +8,7 @@ internal sealed partial class InvariantChecker
 {
     private readonly Dictionary<MergeId, MergeRecord> _merges = [];
 
-    /// <summary>Groups that were taken over.</summary>
+    /// <summary>The number of groups that were merged into another group.</summary>
     public int Merges => _groups.Values.Count(group => group.MergedInto is not null);
 
     private MergeRecord Of(MergeId merge)
@@ -31,7 +31,7 @@ internal sealed partial class InvariantChecker
         record.Merges = now;
     }
 
-    /// <summary>A frozen group must not change.</summary>
+    /// <summary>Checks that a group's state does not change while the group is frozen for a merge.</summary>
     private void NoteFrozen(GroupRecord group, NodeName node, FrozenMerge frozen, GroupState state)
     {
         MergeRecord merge = Of(frozen.Merge);
@@ -49,7 +49,8 @@ internal sealed partial class InvariantChecker
         MergeRecord merge = Of(incoming.Merge);
         merge.Source ??= incoming.Source.Group;
         if (merge.Content is var (_, checksum) && checksum != incoming.Checksum)
-            violated($"{node} {group.Group} got something in {incoming.Merge} that {merge.Source} never had");
+            violated($"{node} {group.Group} received data in {incoming.Merge} that differs from the frozen "
+                + $"state of {merge.Source}");
         return state.Snapshot();
     }
 
@@ -57,15 +58,15 @@ internal sealed partial class InvariantChecker
     {
         MergeId id = replica.State.Merges.Last;
         MergeRecord merge = Of(id);
-        if (merge.Abandoned is { } other) violated($"{node} {group.Group} took over in {id}, which {other} had given up");
+        if (merge.Abandoned is { } other) violated($"{node} {group.Group} completed {id}, which {other} had abandoned");
         if (merge.Source is not { } source)
         {
-            violated($"{node} {group.Group} took over in {id}, but no group was frozen for it");
+            violated($"{node} {group.Group} completed {id}, but no source group was frozen for that merge");
             return;
         }
         GroupRecord gone = Of(source);
         if (gone.MergedInto is { } into && into != group.Group)
-            violated($"{node} {group.Group} took over {source} in {id}, which is part of {into}");
+            violated($"{node} {group.Group} took over {source} in {id}, but that group was already merged into {into}");
         if (merge.Taken is null)
         {
             trace.Note($"{node} {group.Group} takes over {gone.Descriptor} in {id}");
@@ -85,10 +86,12 @@ internal sealed partial class InvariantChecker
     {
         MergeRecord merge = Of(id);
         if (merge.Taken is var (target, other))
-            violated($"{node} {group.Group} has given {id} up, in which {target} on {other} had taken over {merge.Source}");
+            violated($"{node} {group.Group} abandoned {id}, although {target} on {other} had already taken over "
+                + $"{merge.Source}");
         if (merge.Abandoned is not null) return;
         if (merge.Source == group.Group && merge.Content is not null)
-            violated($"{node} {group.Group} goes on after {id}, which its target has not given up");
+            violated($"{node} {group.Group} resumed after {id}, although the target group has not abandoned "
+                + "that merge");
         merge.Abandoned = node;
         trace.Note($"{node} {group.Group} gives {id} up");
     }
@@ -117,7 +120,7 @@ internal sealed partial class InvariantChecker
             int missing = Missing(after.Families[i], target.Families[i]) + Missing(after.Families[i], source.Families[i]);
             int expected = target.Families[i].Count + source.Families[i].Count;
             if (missing > 0 || after.Families[i].Count != expected)
-                violated($"{node} {group.Group} has {after.Families[i].Count} keys of family {i} after it took over in "
+                violated($"{node} {group.Group} has {after.Families[i].Count} keys of family {i} after completing "
                     + $"{merge}; {expected} were expected, and {missing} of them are missing or changed");
         }
         CheckSessions(group, node, merge, after, target, source);
@@ -138,7 +141,7 @@ internal sealed partial class InvariantChecker
     {
         var present = after.Sessions.Select(session => session.Id).ToHashSet();
         int lost = Lost(target, source) + Lost(source, target);
-        if (lost > 0) violated($"{node} {group.Group} has lost {lost} sessions when it took over in {merge}");
+        if (lost > 0) violated($"{node} {group.Group} lost {lost} sessions when it completed {merge}");
 
         int Lost(GroupStateSnapshot some, GroupStateSnapshot others)
         {

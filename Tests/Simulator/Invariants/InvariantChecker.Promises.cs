@@ -6,7 +6,7 @@ namespace Orleans.Raft.Simulator;
 /// <content>Checks that replicas keep their promises (votes and acknowledgements) across restarts.</content>
 internal sealed partial class InvariantChecker
 {
-    /// <summary>Takes note of a promise at the moment it leaves its node.</summary>
+    /// <summary>Records a vote or an acknowledgement (a promise) at the moment a node sends it.</summary>
     public void NoteSent(NodeName from, MessageAddress address, RaftMessage message) =>
         NotePromise(from, address, message, cluster.YoungestReplicaOf(from, address.Group));
 
@@ -42,7 +42,7 @@ internal sealed partial class InvariantChecker
     {
         if (term > birth.Term || (term == birth.Term && birth.VotedFor != candidate))
             violated($"{node} {address.Group} voted in {term} for {candidate} after its storage was opened elsewhere, "
-                + $"in {birth.Term} with a vote for {birth.VotedFor}");
+                + $"but the new process started in {birth.Term} with a vote for {birth.VotedFor}");
     }
 
     private void CheckAcknowledgementOfEarlier(
@@ -51,7 +51,7 @@ internal sealed partial class InvariantChecker
         bool mustHave = term == birth.Term || IsCommitted(group, acknowledged);
         if (term > birth.Term || (mustHave && !birth.Has(acknowledged)))
             violated($"{node} {group.Group} acknowledged {acknowledged} in {term} after its storage was opened "
-                + $"elsewhere, in {birth.Term} and without that entry");
+                + $"elsewhere, but the new process started in {birth.Term} without that entry");
     }
 
     private static bool IsCommitted(GroupRecord group, EntryId entry) => entry.Index.Value is var index && index > 0
@@ -98,9 +98,9 @@ internal sealed partial class InvariantChecker
     private void BeginLife(GroupRecord group, ReplicaRecord record, NodeName node, Replica replica)
     {
         RaftNode core = replica.Core;
-        if (record.IsRetired) violated($"{node} {group.Group} {record.Id} is back, though it was gone for good");
+        if (record.IsRetired) violated($"{node} {group.Group} {record.Id} reappeared after its removal or disk loss");
         if (core.Term < record.Promises.HighestTerm)
-            violated($"{node} {group.Group} came back in {core.Term}, but had promised something in "
+            violated($"{node} {group.Group} came back in {core.Term}, but had voted or acknowledged entries in "
                 + $"{record.Promises.HighestTerm}");
         if (record.Promises.Votes.TryGetValue(core.Term, out ReplicaId vote) && core.VotedFor != vote)
             violated($"{node} {group.Group} came back with a vote for {core.VotedFor} in {core.Term}, but had voted for "
@@ -134,8 +134,8 @@ internal sealed partial class InvariantChecker
         if (record.Life is null || durable <= core.Log.Compacted.Index) return;
         Term before = record.Log.Terms[(int)durable.Value];
         if (!core.Log.TryTermAt(durable, out Term now) || now != before)
-            violated($"{node} {group.Group} came back with a log up to {core.LastEntry}, but had taken "
-                + $"{new EntryId(before, durable)} for durable");
+            violated($"{node} {group.Group} came back with a log up to {core.LastEntry}, but had considered "
+                + $"{new EntryId(before, durable)} durable");
     }
 
     /// <summary>Raft §5.3 and §6: a majority of each configuration in force must have had a committed entry on disk.
@@ -151,7 +151,7 @@ internal sealed partial class InvariantChecker
             .FirstOrDefault(record => record.Role == Role.Leader && record.Term == entry.CommittedIn) ?? by;
         if (joint is null ? IsDecidedBy(leader, IsHeldBy) : IsQuorum(joint, IsHeldBy)) return;
         violated($"{group.Group} committed {new EntryId(entry.Term, new LogIndex(index))}, but only "
-            + $"{Describe(group.Replicas.Values.Where(HasOnDisk))} had it on disk of "
+            + $"{Describe(group.Replicas.Values.Where(HasOnDisk))} had it on disk, which is not a quorum of "
             + $"{joint ?? leader.Configurations.Now}");
 
         bool IsHeldBy(Member member) => group.Find(member) is { } record && HasOnDisk(record);
@@ -169,7 +169,7 @@ internal sealed partial class InvariantChecker
         if (IsDecidedBy(leader, VotedForIt)) return;
         violated($"{leader.Node} {group.Group} leads in {core.Term}, but only "
             + $"{Describe(group.Replicas.Values.Where(record => VotedForIt(new Member(record.Id, record.Node))))} voted "
-            + $"for it of {leader.Configurations.Now}");
+            + $"for it, which is not a quorum of {leader.Configurations.Now}");
 
         bool VotedForIt(Member member) => (member.Id == leader.Id && member.Node == leader.Node)
             || (group.Find(member) is { } record && record.Promises.Votes.TryGetValue(core.Term, out ReplicaId vote)
@@ -189,7 +189,7 @@ internal sealed partial class InvariantChecker
     private static string Describe(IEnumerable<ReplicaRecord> replicas) =>
         string.Join(' ', replicas.Select(record => $"{record.Id}@{record.Node}"));
 
-    /// <summary>A disk is gone, and with it every replica on it.</summary>
+    /// <summary>Records that a node's disk was destroyed, so none of its replicas may appear again.</summary>
     public void NoteDestroyed(NodeName node)
     {
         foreach (GroupRecord group in _groups.Values)

@@ -24,7 +24,7 @@ internal sealed partial class InvariantChecker
     /// <summary>The newest group that was ever seen.</summary>
     public GroupId NewestGroup => _groups.Keys.Max();
 
-    /// <summary>Groups that were split off.</summary>
+    /// <summary>The number of groups that splits have created.</summary>
     public int Splits => _groups.Values.Count(group => group.Group.Value > groups && group.Descriptor is not null);
 
     private IEnumerable<GroupRecord> Present => _groups.Values.Where(group => group.MergedInto is null);
@@ -64,7 +64,9 @@ internal sealed partial class InvariantChecker
         GroupDescriptor? known = group.Descriptor;
         int newer = known is null ? 1 : (descriptor.RangeVersion, descriptor.ConfigVersion)
             .CompareTo((known.RangeVersion, known.ConfigVersion));
-        if (newer == 0 && !descriptor.Equals(known)) violated($"{node} {group.Group} is {descriptor}, another replica {known}");
+        if (newer == 0 && !descriptor.Equals(known))
+            violated($"{node} {group.Group} has descriptor {descriptor}, but another replica has {known} at the "
+                + "same versions");
         if (newer <= 0) return;
         _rangesChanged |= group.Group != GroupId.Meta && known?.RangeVersion != descriptor.RangeVersion;
         group.Descriptor = descriptor;
@@ -110,7 +112,7 @@ internal sealed partial class InvariantChecker
         if (!group.Digests.TryAdd(applied, (checksum, node))
             && group.Digests[applied] is var known && known.Checksum != checksum)
             violated($"{node} {group.Group} at {applied} has a state with checksum {checksum:x8}, {known.Of} had "
-                + $"{known.Checksum:x8} there");
+                + $"{known.Checksum:x8} at the same index");
     }
 
     /// <summary>Ranges of groups never overlap and leave no gap.</summary>
@@ -147,7 +149,7 @@ internal sealed partial class InvariantChecker
                     violated($"the controller on {name} went back from {before.Group} to {told}");
                 if (_groups.GetValueOrDefault(told.Group)?.Descriptor is not { } newest
                     || told.RangeVersion > newest.RangeVersion || told.ConfigVersion > newest.ConfigVersion)
-                    violated($"the controller on {name} knows {told}, which no replica does");
+                    violated($"the controller on {name} has descriptor {told}, which no replica has applied");
                 _map[told.Group] = (registry, told);
             }
         }

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
-/// <content>Notices when splits, merges and elections meet open transactions.</content>
+/// <content>Counts the splits, merges and elections that happen while transactions are open.</content>
 internal sealed partial class InvariantChecker
 {
     public Situations Situations { get; } = new();

@@ -32,7 +32,7 @@ internal sealed partial class InvariantChecker(
     /// <summary>The committed entries of all groups.</summary>
     public long Commits => _groups.Values.Sum(group => (long)group.Committed.Count);
 
-    /// <summary>The elections of all groups, without the first of each.</summary>
+    /// <summary>The number of elections in all groups, not counting each group's first election.</summary>
     public int Elections => _groups.Values.Sum(group => Math.Max(0, group.Leaders.Count - 1));
 
     /// <summary>How often the leader of an idle group stopped sending heartbeats.</summary>
@@ -61,7 +61,10 @@ internal sealed partial class InvariantChecker(
             Outages.Sample(range, new LogIndex((ulong)Of(range.Group).Committed.Count));
     }
 
-    /// <summary>This runs after every step and failures are rare, so it compares their total first.</summary>
+    /// <summary>
+    /// Records how many storage operations have failed on each node. This runs after every step and failures are rare,
+    /// so it first checks whether the total has changed.
+    /// </summary>
     private void NoteFailedOperations()
     {
         long failed = 0;
@@ -100,7 +103,7 @@ internal sealed partial class InvariantChecker(
         bool isSilent = core.IsSilent && core.Role == Role.Leader;
         if (isSilent && !record.IsSilent) Silences++;
         record.IsSilent = isSilent;
-        // Zero stands for the time of the core's last input. If it had no lease then, it has none later.
+        // Passing zero asks about the time of the core's last input. A core without a lease then has none later.
         if (isSilent && core.HasLease(TimeSpan.Zero)) violated($"{node} {group.Group} is silent and has a lease");
         if (core.LastApplied != record.Applied) NoteState(group, record, node, replica);
         if (core.Term == record.Term && core.CommitIndex == record.Commit && core.Role == record.Role
@@ -135,7 +138,7 @@ internal sealed partial class InvariantChecker(
         if (replica.Core.LastApplied != record.Applied) NoteState(Of(replica.Group), record, node, replica);
     }
 
-    /// <summary>A replica stops when it is fenced or its node or disk failed, and for no other reason.</summary>
+    /// <summary>Checks that a replica stopped only because it was fenced, or because its node or disk failed.</summary>
     private void CheckStop(NodeName node, StoreNode host, Replica replica, ReplicaRecord record)
     {
         // A snapshot file error stops only its replica, not the node. A fenced replica reports "stopped", not "failed".
@@ -162,8 +165,8 @@ internal sealed partial class InvariantChecker(
             uint checksum = ChecksumOf(entry);
             if (!group.Entries.TryAdd(entry.Id, (before, checksum))
                 && group.Entries[entry.Id] is var known && (known.Checksum != checksum || known.Before != before))
-                violated($"{node} {group.Group} has another {entry.Id} than was seen before: after {before} with "
-                    + $"checksum {checksum:x8}, was after {known.Before} with {known.Checksum:x8}");
+                violated($"{node} {group.Group} has a conflicting entry {entry.Id}: it follows {before} with "
+                    + $"checksum {checksum:x8}, but earlier followed {known.Before} with checksum {known.Checksum:x8}");
         }
         if (log.Compacted.Index.Value is > 0 and var compacted && compacted < (ulong)seen.Count)
             seen[(int)compacted] = log.Compacted.Term;
@@ -190,7 +193,8 @@ internal sealed partial class InvariantChecker(
             {
                 CommittedEntry known = committed[(int)index - 1];
                 if (known.Term != term || known.Checksum != entry.Checksum)
-                    violated($"{node} {group.Group} committed {id} where {known.Term} was committed before");
+                    violated($"{node} {group.Group} committed {id} where a different entry of {known.Term} was "
+                        + "committed before");
                 continue;
             }
             _unchecked.Enqueue((group, index, record, JointAt(core.Log, at)));

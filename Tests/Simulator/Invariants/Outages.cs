@@ -6,9 +6,10 @@ using Operation = Orleans.Raft.Linearizability.Operation;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>
-/// Records how much time the groups' clocks may have lost; rows may expire that much later. A clock may stand still
-/// while its group has no leader, has no majority that keeps up with the log, or is frozen for a merge. And a new
-/// leader has measured only the time since it last started or caught up.
+/// Records how far each group's expiry clock may have fallen behind; rows may expire that much later. The clock may
+/// stand still while the group has no leader, has no majority that keeps up with the log, or is frozen for a merge. A
+/// change of leader can also lose time, because the new leader has measured only the time since it last started or
+/// caught up.
 /// </summary>
 internal sealed class Outages(StoreCluster cluster, TimeSpan interval)
 {
@@ -16,7 +17,9 @@ internal sealed class Outages(StoreCluster cluster, TimeSpan interval)
     private readonly List<(GroupDescriptor Range, TimeSpan At)> _stops = [];
     private readonly List<(GroupDescriptor Range, TimeSpan At, TimeSpan CaughtUpSince)> _leaders = [];
 
-    /// <summary>Call it for each group once per interval.</summary>
+    /// <summary>
+    /// Records whether a group's clock is running, and which replica leads. Call this for each group once per interval.
+    /// </summary>
     public void Sample(GroupDescriptor group, LogIndex commit)
     {
         TimeSpan now = cluster.Time.Now;

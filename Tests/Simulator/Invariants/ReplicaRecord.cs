@@ -38,8 +38,10 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     /// <summary>Whether its node knew of its removal at the last check.</summary>
     public bool IsRetiring { get; set; }
 
-    /// <summary>The configurations in force before and after the last step. One of them made that step's
-    /// decisions.</summary>
+    /// <summary>
+    /// The replica's Raft configurations before and after the last simulation step. An election or commit during that
+    /// step needed a quorum of one of the two.
+    /// </summary>
     public (Configuration Before, Configuration Now) Configurations { get; set; } =
         (Configuration.None, Configuration.None);
 
@@ -80,7 +82,7 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
 
     public Role Role { get; set; }
 
-    /// <summary>Whether it is a silent leader.</summary>
+    /// <summary>Whether the replica leads an idle group and has stopped sending heartbeats.</summary>
     public bool IsSilent { get; set; }
 
     public SeenLog Log { get; } = new();

@@ -23,7 +23,7 @@ internal static class Rest
                 ReplicaId here = node.FindOwn(group)!.Id;
                 GroupDescriptor? known = invariants.Groups.FirstOrDefault(g => g.Group == group);
                 if (known?.Replicas.Any(replica => replica.Node == name && replica.Id == here) != true)
-                    return $"{name} has {group} {here}, which {known} does not name";
+                    return $"{name} has {group} {here}, which is not listed in the descriptor {known}";
             }
         }
         return ProblemOfController(cluster, invariants);
@@ -68,7 +68,7 @@ internal static class Rest
             GroupEntry? known = registry.Groups.GetValueOrDefault(group.Group);
             if (known is null || !known.Descriptor.Equals(group))
                 return $"the controller records {group} as {known?.Descriptor.ToString() ?? "nothing"}";
-            if (known.Move is { } move) return $"{group} is on the move to {move.To}: {move.Reason}";
+            if (known.Move is { } move) return $"{group} is still moving a replica to {move.To}: {move.Reason}";
         }
         if (registry.Merges.Count > 0) return $"not all merges are over: {registry.Merges.Values.First().Describe()}";
         if (registry.Groups.Count != invariants.Groups.Count) return "the controller knows more groups than there are";

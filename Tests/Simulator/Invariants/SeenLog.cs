@@ -14,8 +14,8 @@ internal sealed class SeenLog
     public LogIndex Compacted { get; set; }
 
     /// <summary>
-    /// The terms of the entries, by index. Only the terms after the first entry seen in the replica's current instance
-    /// are valid.
+    /// The term of each entry, by index. A term may be stale or zero if the checker has not seen its entry since the
+    /// replica was last opened.
     /// </summary>
     public List<Term> Terms { get; } = [];
 }

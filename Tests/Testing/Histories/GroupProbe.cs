@@ -11,7 +11,7 @@ namespace Orleans.Raft.Histories;
 public sealed class GroupProbe(IKeyValueStore store, History history, int client, string key, bool writes)
 {
     /// <summary>
-    /// The number of pauses between two calls while nobody waits for an answer. Otherwise calls are one pause apart.
+    /// How many times longer the probe pauses between calls while the test is not waiting for an answer.
     /// </summary>
     private const int IdlePauses = 10;
 
@@ -21,7 +21,7 @@ public sealed class GroupProbe(IKeyValueStore store, History history, int client
     private readonly List<(long After, TaskCompletionSource<TimeSpan> Answered)> _awaited = [];
     private int _number;
 
-    /// <summary>Goes on until it is told to stop.</summary>
+    /// <summary>Repeats the probe's call until cancellation.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         for (long pauses = 0; !stop.IsCancellationRequested; pauses++)

@@ -88,7 +88,7 @@ public sealed class HistoryLoad
         }
     }
 
-    /// <summary>Judges the history.</summary>
+    /// <summary>Checks that the recorded history is linearizable.</summary>
     /// <param name="name">Names the picture's file.</param>
     /// <returns>The history's figures, in one line.</returns>
     /// <exception cref="LinearizabilityException">No order explains the answers.</exception>
@@ -136,7 +136,9 @@ public sealed class HistoryLoad
         }
     }
 
-    /// <summary>All resting clients go on at the same moment, so that their calls still overlap.</summary>
+    /// <summary>
+    /// Pauses a client. All paused clients resume at the same moment, so that their calls still overlap.
+    /// </summary>
     private Task RestAsync()
     {
         lock (_lock) return _rest.IsCompleted ? _rest = Task.Delay(Rest, _options.Time) : _rest;

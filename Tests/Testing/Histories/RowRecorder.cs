@@ -15,8 +15,10 @@ internal sealed class RowRecorder(TimeProvider time)
 
     public IEnumerable<RowObservation> Calls => _calls;
 
-    /// <summary>Whether a failure promises that nothing was written. A cluster accepts transactions only after all
-    /// its nodes have reported their version, and faults can delay that.</summary>
+    /// <summary>
+    /// Whether an exception guarantees that nothing was written. This includes the refusal of a cluster that does not
+    /// accept transactions yet: all its nodes must first report their version, and faults can delay that.
+    /// </summary>
     public static bool IsRefusal(Exception failure) =>
         failure is UnavailableException or ObjectDisposedException or UpgradeNeededException or CrossGroupException;
 

@@ -37,7 +37,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
         {
             await WaitForWorkAsync();
             await SplitAsync("Atxn/e");
-            // The first group decides most transactions.
+            // Kill the first group's leader, because that group records the commit decision of most transactions.
             NodeName? leader = null;
             await WaitAsync("a leader of the first group",
                 async () => (leader = (await administration.GetStatusAsync()).Groups[0].Leader) is not null);

@@ -22,7 +22,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
         Task<IReplicaStorage> opening = _machine.Start(() => _machine.Storage.OpenReplicaAsync(G1, R1).AsTask());
         _machine.Settle();
         Assert.False(older.Storage.IsCurrent);
-        older.Submit(Entries(4, 1)); // Too late.
+        older.Submit(Entries(4, 1)); // Submitted after the handle was fenced.
         Assert.False(opening.IsCompleted);
         _machine.ReleaseFlushes();
         _machine.Settle();
@@ -35,7 +35,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
     }
 
     [Fact]
-    public void All_that_is_queued_is_written_and_flushed_once()
+    public void All_queued_requests_share_one_write_and_one_flush()
     {
         _machine.Open();
         MachineReplica first = _machine.OpenReplica(G1);
@@ -86,7 +86,7 @@ public abstract class DeterministicStorageContract(StorageMachine machine) : Sto
     }
 
     [Fact]
-    public void An_install_that_was_not_flushed_leaves_the_old_log()
+    public void An_unflushed_snapshot_install_leaves_the_old_log_intact()
     {
         _machine.Open();
         MachineReplica replica = _machine.OpenReplica(G1);

@@ -9,7 +9,9 @@ public enum SimulatedStorage
     /// <summary>Each node has a disk, which only one process can open at a time.</summary>
     Disks,
 
-    /// <summary>Each node has a slot in its own database, which several processes may open.</summary>
+    /// <summary>
+    /// Each node stores its data in its own database. Several processes may open that storage (a slot) at once.
+    /// </summary>
     Databases,
 }
 

@@ -6,18 +6,18 @@ namespace Orleans.Raft.Testing;
 /// <summary>An observer that records the storage's reports.</summary>
 public sealed class Recorder : IPersistenceObserver
 {
-    /// <summary>The last number reported durable.</summary>
+    /// <summary>The number of the last write request that the storage reported as durable.</summary>
     public ulong Durable { get; private set; }
 
     public List<Exception> Failures { get; } = [];
 
-    /// <summary>Thrown by the next report.</summary>
+    /// <summary>An exception that this observer throws when the storage next reports to it.</summary>
     public Exception? Throws { get; set; }
 
     public void Persisted(ulong number)
     {
         if (Throws is { } failure) throw failure;
-        Invariant.Require(number > Durable, $"{number} was reported after {Durable}");
+        Invariant.Require(number > Durable, $"write {number} was reported durable after write {Durable}");
         Invariant.Require(Failures.Count == 0, "a write was reported durable after the failure");
         Durable = number;
     }

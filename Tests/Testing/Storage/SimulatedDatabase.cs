@@ -27,8 +27,9 @@ public enum FailureMoment
 }
 
 /// <summary>
-/// A database in memory that holds one slot. It outlives its users and may have several at once. A request may take
-/// effect after its sender has died. Without latency every answer comes at once.
+/// An in-memory database that holds one node's storage (a slot). It outlives the processes that use it, and several may
+/// be connected at once. A request may take effect after its sender has died. Unless a latency is set, every request is
+/// answered immediately.
 /// </summary>
 /// <param name="seed">Decides the store's id, how long answers take, and which requests fail.</param>
 /// <param name="time">Needed for latency.</param>
@@ -385,7 +386,7 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
     }
 
     private DatabaseException Failed(DatabaseFailure failure) =>
-        new(failure, $"{Description}: {failure}, as it was told to.");
+        new(failure, $"{Description}: {failure} (injected by the test).");
 
     private (TimeSpan There, TimeSpan Back, FailureMoment? Breaks, DatabaseFailure Failure, Task Hang) Receive(
         DatabaseQuestion question)

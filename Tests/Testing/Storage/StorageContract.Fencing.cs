@@ -55,7 +55,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void Two_openings_at_once_leave_one_current_handle()
+    public void Opening_a_replica_twice_concurrently_leaves_one_unfenced_handle()
     {
         _machine.Open();
         Task<IReplicaStorage>[] openings =

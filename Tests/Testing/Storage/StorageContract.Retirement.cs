@@ -5,7 +5,7 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>A removed replica never comes back.</summary>
+/// <summary>Tests that a removed replica can never be opened again.</summary>
 public abstract partial class StorageContract
 {
     private MachineReplica OpenFourthWithSnapshot(ulong id = 4)
@@ -44,7 +44,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_later_replica_begins_empty_and_the_one_before_stays_removed()
+    public void A_new_replica_of_a_group_starts_empty_and_its_predecessor_stays_removed()
     {
         OpenFourthWithSnapshot();
         _machine.Retire(G1, 4);
@@ -65,7 +65,7 @@ public abstract partial class StorageContract
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void Only_the_replica_whose_state_is_here_can_be_opened_and_a_refused_one_fences_nobody(ulong other)
+    public void Opening_a_group_with_another_replica_id_is_refused_and_does_not_fence_the_stored_replica(ulong other)
     {
         MachineReplica replica = OpenFourthWithSnapshot();
         ReplicaRefusedException refused =

@@ -5,7 +5,9 @@ using static Orleans.Raft.Testing.StorageMachine;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>A snapshot exists once it is recorded, and is then complete.</summary>
+/// <summary>
+/// Tests that a snapshot counts as stored only once it is recorded, and that a recorded snapshot is complete.
+/// </summary>
 public abstract partial class StorageContract
 {
     private (MachineReplica Replica, SnapshotFile File) OpenWithSnapshot()
@@ -34,7 +36,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void A_finished_snapshot_that_no_record_names_does_not_exist_after_a_restart()
+    public void A_finished_but_unrecorded_snapshot_is_gone_after_a_restart()
     {
         _machine.Open();
         MachineReplica replica = _machine.OpenReplica(G1);

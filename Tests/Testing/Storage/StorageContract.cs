@@ -47,7 +47,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void The_first_entry_truncates_what_is_stored_from_its_index_on()
+    public void A_write_replaces_the_stored_log_from_the_index_of_its_first_entry()
     {
         _machine.Open();
         MachineReplica replica = _machine.OpenReplica(G1);
@@ -58,7 +58,7 @@ public abstract partial class StorageContract
     }
 
     [Fact]
-    public void Empty_and_large_payloads_and_all_kinds_survive()
+    public void Entries_of_every_kind_and_with_empty_or_large_payloads_are_recovered()
     {
         _machine.Open();
         LogEntry[] entries =
