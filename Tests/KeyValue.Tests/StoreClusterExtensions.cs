@@ -87,7 +87,9 @@ internal static class StoreClusterExtensions
         ? Bytes.Text(value.Span)
         : null;
 
-    /// <summary>Fences a replica as a second opening would, but starts no new instance.</summary>
+    /// <summary>
+    /// Fences a replica's storage as if the replica had been opened again, but starts no new instance.
+    /// </summary>
     public static void FenceOnly(this StoreCluster cluster, NodeName node) =>
         cluster.Run(async () => await cluster.Nodes[node].Storage.OpenReplicaAsync(First,
             cluster.Nodes[node].Find(First)!.Id));

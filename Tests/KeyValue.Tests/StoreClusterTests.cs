@@ -307,7 +307,8 @@ public class StoreClusterTests
             cluster.Nodes[node].FindOwn(First)!, life.Lane));
         life.SecondInstances.Add(younger);
         cluster.RunFor(Seconds(5));
-        // The newer instance needed frames to learn the leader, and the older one needed ticks to notice its fence.
+        // The newer instance knows the leader, which proves that it gets frames. The older instance has noticed that it
+        // is fenced, which proves that it gets ticks.
         Assert.Equal(cluster.Leader(), younger.Leader);
         Assert.Equal(cluster.ReplicaOn(cluster.Leader()).Status.Commit, younger.Status.Commit);
         Assert.NotNull(older.StopReason);

@@ -37,7 +37,7 @@ public sealed class ContractTests
     }
 
     [Fact]
-    public async Task Work_is_repeated_until_its_reads_are_unchanged_at_the_commit()
+    public async Task A_transaction_callback_is_retried_until_its_reads_are_unchanged_at_commit()
     {
         await _store.PutAsync("from", "10");
         await _store.PutAsync("to", "0");
@@ -56,7 +56,7 @@ public sealed class ContractTests
     }
 
     [Fact]
-    public async Task Work_that_always_conflicts_is_given_up()
+    public async Task A_transaction_that_always_conflicts_eventually_stops_retrying()
     {
         await Assert.ThrowsAsync<ConflictException>(() => _store.TransactAsync(async transaction =>
         {
@@ -85,7 +85,7 @@ public sealed class ContractTests
     }
 
     [Fact]
-    public async Task Many_keys_are_answered_in_their_order()
+    public async Task A_read_of_many_keys_returns_results_in_the_order_of_the_keys()
     {
         await _store.PutAsync("a", "1");
         await _store.PutAsync("c", "");

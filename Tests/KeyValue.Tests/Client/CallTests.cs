@@ -209,7 +209,7 @@ public class CallTests
             .Select(i => cluster.Begin(() => leader.ExecuteAsync(PutOf(session, (ulong)i, "k", "v"))))];
         cluster.RunFor(TimeSpan.FromMilliseconds(1));
         Assert.Equal(GroupReplyStatus.Busy, cluster.Execute(leader, ReadOf("k", RequestKind.StaleRead)).Status);
-        // The isolated leader steps down, answers the waiting requests, and has room again.
+        // The isolated leader steps down and answers the waiting requests, so its queue has room again.
         cluster.RunFor(Seconds(2));
         Assert.All(waiting, w => Assert.Equal(GroupReplyStatus.Unknown, w.Result.Status));
         Assert.Equal(GroupReplyStatus.Answered, cluster.Execute(leader, ReadOf("k", RequestKind.StaleRead)).Status);

@@ -5,7 +5,10 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Client;
 
-/// <summary>Tests when a client's lanes wait for each other before they send their next batches.</summary>
+/// <summary>
+/// Tests convoys. A client queues its calls to each group in lanes. Lanes that sent their batches together form a
+/// convoy, and wait for each other before they send their next batches.
+/// </summary>
 public sealed class ConvoyTests
 {
     private readonly VirtualTime _time = new();
@@ -62,7 +65,7 @@ public sealed class ConvoyTests
             }
         }
 
-        // Being on time once resets the lane's lateness.
+        // Once the lane is on time, the convoy forgets how often it was late before.
         Depart("a", "late");
         Task together = _convoy.ReturnAsync("a");
         Assert.False(together.IsCompleted);
@@ -190,7 +193,7 @@ public sealed class ConvoyTests
 
     /// <summary>A group without a leader must not hold up the others again and again.</summary>
     [Fact]
-    public void No_lane_waits_for_a_group_that_has_refused()
+    public void No_lane_waits_for_a_group_that_refused_its_batch()
     {
         var client = new Held(isRemote: true);
         List<Running<bool>> refused = client.Write("z", Convoy.LeastCalls);

@@ -80,12 +80,12 @@ public class ExactlyOnceTests
     }
 
     [Fact]
-    public void A_session_that_expired_is_replaced_when_nothing_depends_on_it()
+    public void An_expired_session_is_replaced_if_it_has_no_pending_writes()
     {
         StoreCluster cluster = StoreCluster.Start(ShortSessions());
         KvClient client = cluster.CreateClient();
         cluster.Put(client, "k", "1");
-        // Another session keeps the group's time moving, as any traffic does.
+        // Stay idle for longer than the session timeout.
         cluster.RunFor(Seconds(10));
         cluster.Put(client, "k", "2");
         Assert.Equal("2", cluster.Get(client, "k"));
@@ -178,13 +178,13 @@ public class ExactlyOnceTests
     }
 
     [Fact]
-    public void Writes_whose_answers_do_not_fit_together_are_retried_without_a_wait()
+    public void Writes_whose_combined_answers_exceed_the_size_limit_are_retried_at_once()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
         cluster.Run(() => client.PutAsync(Bytes.Of("k"), new byte[1 << 20]));
         TimeSpan start = cluster.Time.Now;
-        // Four answers with this value reach the session's size limit for kept answers.
+        // A session keeps its answers for retries. Four answers with this value reach the size limit for them.
         Running<CompareAndSetResult>[] mismatches = [.. Enumerable.Range(0, Effort.Of(40, thorough: 100)).Select(_ =>
             cluster.Begin(() => client.CompareAndSetAsync(Bytes.Of("k"), null, Bytes.Of("v"))))];
         cluster.RunUntil(() => mismatches.All(m => m.HasEnded), Seconds(10), "all ended");

@@ -59,7 +59,8 @@ public sealed class NullArrayTests
 
     [Theory]
     [MemberData(nameof(WaysToExpectNothing))]
-    public void A_missing_key_is_expected(string way, Func<IKeyValueStore, Task<CompareAndSetResult>> compareAndSet)
+    public void Compare_and_set_that_expects_null_succeeds_only_if_the_key_is_missing(
+        string way, Func<IKeyValueStore, Task<CompareAndSetResult>> compareAndSet)
     {
         Assert.True(_cluster.Run(() => compareAndSet(_client)).Applied, way);
         Assert.Equal(s_bytes, Get());

@@ -70,7 +70,7 @@ public class ScanTests
                 asked = cluster.Time.Now;
             }
         }));
-        // Three empty groups follow, and each takes 1.2 s. That wait for the next row exceeds the deadline.
+        // Three empty groups follow these rows. Scanning each takes 1.2 s, so the wait for the next row times out.
         Assert.Equal(["!0", "!1", "!2", "!3", "!4", "!5"], rows);
         Assert.InRange(cluster.Time.Now - asked, Seconds(3), Seconds(3.1));
         Assert.Contains("deadline", failure.Message);

@@ -96,7 +96,7 @@ public sealed class TransactionCallTests
     }
 
     [Fact]
-    public void A_cluster_whose_level_is_unknown_is_unavailable_and_not_too_old()
+    public void A_cluster_with_an_unknown_feature_level_is_reported_as_unavailable_rather_than_too_old()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 2 });
         StoreRoutes routes = cluster.Run(() => cluster.GetRoutesAsync().AsTask())!;

@@ -32,7 +32,7 @@ public sealed class EncodingTests
     }
 
     [Fact]
-    public void Combined_batches_hold_the_commands_of_all_in_order_and_the_writer_starts_anew()
+    public void A_combined_batch_holds_all_commands_in_order_and_its_writer_can_be_reused()
     {
         var one = new CommandBatchWriter();
         one.Add(new SessionId(1), 1, 1, Operation.Delete(ColumnFamily.Default, "a"u8));
@@ -222,7 +222,7 @@ public sealed class EncodingTests
     }
 
     [Fact]
-    public void An_answer_gives_only_what_it_carries()
+    public void Reading_a_field_that_an_answer_lacks_throws()
     {
         var writer = new AnswerBatchWriter();
         writer.Add(AnswerStatus.Ok);
@@ -257,7 +257,7 @@ public sealed class EncodingTests
     }
 
     [Fact]
-    public void Numbers_of_all_sizes_come_back_and_longer_forms_than_needed_are_refused()
+    public void Numbers_of_all_sizes_round_trip_and_overlong_encodings_are_refused()
     {
         var buffer = new ByteBuffer();
         ulong[] numbers = [0, 1, 127, 128, 16_383, 16_384, uint.MaxValue, long.MaxValue, ulong.MaxValue];

@@ -15,7 +15,7 @@ public sealed class MutationTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void No_entry_makes_apply_throw_and_two_replicas_agree_whatever_it_holds(int seed)
+    public void Applying_a_mutated_entry_never_throws_and_gives_the_same_result_on_two_replicas(int seed)
     {
         var random = new Random(seed);
         var one = new TestGroup(Limits, "", "x");

@@ -67,7 +67,7 @@ public sealed class AdministrationServerTests
         Report(1, "", "m", 1, bytes: 0, keys: 0);
         Assert.Equal(UnderWay, Serve(new GrowGroupsRequest(4)).Status);
         Assert.Equal([(First, "F"), (Second, "v")], _splits.Select(s => (s.Key, Bytes.Text(s.Value!))));
-        // An ordered split counts as a new group until the split is given up.
+        // A split that is under way counts towards the requested number of groups, until it is abandoned.
         _splits.Clear();
         _registry.NoteSplit(First, new GroupId(8), _now);
         Assert.Equal(UnderWay, Serve(new GrowGroupsRequest(4)).Status);

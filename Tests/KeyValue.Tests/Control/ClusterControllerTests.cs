@@ -41,7 +41,9 @@ public sealed class ClusterControllerTests
         Assert.Equal(GroupReplyStatus.Unknown, (await asked).Status);
     }
 
-    /// <summary>Even a refusal could be wrong if it comes from a replaced controller.</summary>
+    /// <summary>
+    /// A replaced controller has outdated knowledge of the cluster, so even its refusal of a request could be wrong.
+    /// </summary>
     [Fact]
     public async Task A_controller_that_was_replaced_unnoticed_answers_no_request()
     {

@@ -11,7 +11,7 @@ internal static class ControllerExtensions
     {
         Running<AdministrationAnswer> asking =
             cluster.Begin(() => new AdministrationClient(cluster, cluster.Time, Seconds(10)).AskAsync(request));
-        // This is called inside conditions, so it must advance time no further than the request takes.
+        // Tests call this method inside wait conditions, so it must stop advancing time once the answer arrives.
         cluster.RunUntil(() => asking.HasEnded, Seconds(20), $"{request} is answered");
         return asking.Result;
     }

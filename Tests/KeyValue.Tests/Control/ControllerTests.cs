@@ -81,7 +81,7 @@ public sealed class ControllerTests
     private static Orders Told(IReadOnlyList<NodeRow> nodes) => new(new Term(1), 1, 1, 0, 1, nodes, [], []);
 
     [Fact]
-    public void A_node_missing_from_a_whole_map_is_not_in_the_cluster()
+    public void A_node_is_dropped_from_the_directory_if_a_full_cluster_map_omits_it()
     {
         StoreCluster cluster = Start(nodes: 3, groups: 1);
         // Let the controller's own messages arrive first.
@@ -281,10 +281,10 @@ public sealed class ControllerTests
     }
 
     [Fact]
-    public void A_meta_group_without_majority_stops_nothing_else()
+    public void Other_groups_keep_serving_when_the_meta_group_loses_its_majority()
     {
         StoreCluster cluster = Start(nodes: 5, groups: 5, balance: false);
-        // The groups that keep a majority without the first two nodes.
+        // Pick a group that keeps its majority when the first two nodes crash.
         GroupId serving = cluster.GroupIds().First(g =>
             cluster.DescriptorOf(g).Replicas.Count(r => cluster.Names.Take(2).Contains(r.Node)) < 2);
         foreach (NodeName node in cluster.Names.Take(2)) cluster.CrashNode(node);
@@ -367,7 +367,7 @@ public sealed class ControllerTests
     }
 
     [Fact]
-    public void A_key_becomes_a_boundary_once_and_a_large_group_splits_by_itself()
+    public void A_group_is_split_only_once_at_a_requested_key_and_a_large_group_splits_automatically()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {
@@ -493,8 +493,8 @@ public sealed class ControllerTests
     }
 
     /// <summary>
-    /// The leftover replicas of a merged group may still treat a replica on the lost disk as a member. The log of the
-    /// group's parent may also name that replica.
+    /// Two things could recreate a replica that was on the lost disk. Leftover replicas of the merged group may still
+    /// send messages to it, and the log of the group's parent may still name it in a split.
     /// </summary>
     [Fact]
     public void A_replacement_disk_does_not_recreate_a_lost_replica_of_a_merged_group()
@@ -537,8 +537,8 @@ public sealed class ControllerTests
     }
 
     /// <summary>
-    /// In a group that the controller does not know, a candidate may request a vote from a replica that already voted
-    /// before its disk was replaced.
+    /// A node forgets its votes when its disk is replaced, so it could vote twice in a group that is older than the new
+    /// disk. A candidate in a group that the controller does not know may still ask it for such a vote.
     /// </summary>
     [Fact]
     public void An_empty_replica_votes_only_in_groups_that_are_newer_than_its_disk()
@@ -619,7 +619,7 @@ public sealed class ControllerTests
     }
 
     [Fact]
-    public void A_node_is_not_empty_while_a_group_that_was_split_off_has_not_reported()
+    public void A_drain_does_not_finish_until_every_split_off_group_has_reported()
     {
         StoreCluster cluster = Start(nodes: 4, groups: 1, balance: false);
         MetaRegistry registry =

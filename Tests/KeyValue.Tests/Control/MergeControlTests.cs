@@ -89,15 +89,16 @@ public sealed class MergeControlTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Merges_under_load_on_an_unreliable_network(ulong seed) => RunLoad(seed, Disturbances.Loss(0.03));
+    public void Merges_under_load_lose_nothing_on_an_unreliable_network(ulong seed) =>
+        RunLoad(seed, Disturbances.Loss(0.03));
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Merges_under_load_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
+    public void Merges_under_load_lose_nothing_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Merges_under_load_while_controllers_take_turns(ulong seed) => RunLoad(seed, (cluster, random) =>
+    public void Merges_under_load_lose_nothing_while_the_controller_moves(ulong seed) => RunLoad(seed, (cluster, random) =>
     {
         if (cluster.LeaderOf(GroupId.Meta) is not { } leader) return;
         NodeName next = cluster.Names.First(n => n != leader && cluster.Nodes[n].Find(GroupId.Meta) is not null);
@@ -369,8 +370,8 @@ public sealed class MergeControlTests
         await client.GetAsync(Bytes.Of(key)) is { } found ? Bytes.Text(found.Span) : null;
 
     /// <summary>
-    /// Starts two groups with separate majorities, the second one larger. Also returns the nodes without which the
-    /// second has no majority.
+    /// Starts a cluster with two groups, of which the second holds more data. <c>Lost</c> names two nodes that host
+    /// replicas of the second group only. Crashing them leaves that group, and no other, without a majority.
     /// </summary>
     private static (StoreCluster Cluster, NodeName[] Lost) StartApart()
     {

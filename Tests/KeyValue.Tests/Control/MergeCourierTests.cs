@@ -49,7 +49,8 @@ public sealed class MergeCourierTests : IMergeNode
     {
         Obey();
         Reply(MergeReplyStatus.Wanted, 1000);
-        // A reply has arrived since the last order, so the next chunk counts as in flight and is not resent.
+        // The controller repeats its order. A reply has arrived since the previous order, so the courier assumes that
+        // the next chunk is still in flight and does not resend it.
         Obey();
         Assert.Equal(2, _sent.Count);
         Obey(Order with { TargetNode = new("node-3") });
@@ -62,7 +63,7 @@ public sealed class MergeCourierTests : IMergeNode
     }
 
     [Fact]
-    public void The_courier_holds_one_content_at_a_time_and_drops_an_unwanted_one()
+    public void The_courier_holds_the_content_of_one_merge_at_a_time_and_drops_it_when_no_longer_needed()
     {
         Obey();
         // Merges run in sequence, so a late order for an older one is ignored.
@@ -80,7 +81,7 @@ public sealed class MergeCourierTests : IMergeNode
     }
 
     [Fact]
-    public void Only_one_content_is_encoded_at_a_time()
+    public void Content_is_encoded_for_only_one_merge_at_a_time()
     {
         _slow = new TaskCompletionSource<MergeCut>();
         Task<string> first = _courier.ObeyAsync(Order);
@@ -103,7 +104,7 @@ public sealed class MergeCourierTests : IMergeNode
         Assert.Equal([new MergeTrouble(new MergeId(7), "it is too large"), new MergeTrouble(new MergeId(8), "it is too large"),
             new MergeTrouble(new MergeId(9), "it is not a neighbour")], _courier.Troubles);
         Assert.Equal(0, _courier.HeldBytes);
-        // A source that is not frozen yet is not reported, because the next order may find it frozen.
+        // The courier reports no problem if the source group is not frozen yet: it may be frozen by the next order.
         _cut = default;
         Obey(Order with { Merge = new MergeId(10) });
         Assert.Equal(3, _courier.Troubles.Count);

@@ -26,7 +26,7 @@ public sealed class MergeProcessTests
         Require(MergeAction.OrderFreeze, "asked", Running, Fine with { Source = Nothing with { Frozen = Id } });
         Require(MergeAction.NoteTaken, "g2 has taken g1", Running, Fine with { Target = Taken });
         Require(MergeAction.NoteAbandoned, "given it up", Running, Fine with { Target = GivenUp });
-        // A completed takeover takes precedence over any reported problem.
+        // Once the target has taken over the source's content, reported problems no longer stop the merge.
         Require(MergeAction.NoteTaken, "taken", Running, Fine with { Target = Taken, Trouble = "too large" });
         Require(MergeAction.NoteTaken, "taken", Running, Fine with { Target = Taken, SourceLeader = null, TargetLeader = null });
     }
@@ -130,7 +130,7 @@ public sealed class MergeProcessTests
         Assert.Equal([GroupId.Meta, new GroupId(2)], world.Registry.Groups.Keys);
         Assert.Equal(new GroupId(2), world.Registry.MergedInto(new GroupId(1)));
         Assert.Empty(world.Registry.Groups[new GroupId(2)].Descriptor.Start);
-        // The stored rows agree.
+        // A new controller reads the same state from the stored rows.
         world.ChangeController();
         Assert.Empty(world.Registry.Merges);
         Assert.Equal([GroupId.Meta, new GroupId(2)], world.Registry.Groups.Keys);
@@ -153,7 +153,7 @@ public sealed class MergeProcessTests
         {
             Assert.True(++steps < 2000, "the merge never ends:\n" + string.Join("\n", world.Log.TakeLast(20)));
             if (random.Next(30) == 0) world.ChangeController();
-            // Trouble can be reported at any moment.
+            // A node can report a problem with the merge at any moment.
             if (random.Next(40) == 0 && world.Registry.Merges.TryGetValue(merge, out MergeEntry? entry))
                 entry.Trouble = "somebody said so";
             world.Step();

@@ -4,8 +4,8 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>
-/// The real controller over two model groups, which keep only their merge state. Messages may be lost, duplicated and
-/// reordered, row writes may fail, and controllers change.
+/// Runs the real controller against two simulated groups, which keep only their merge state. Messages may be lost,
+/// duplicated and reordered, writes to the meta group's rows may fail, and the controller may be replaced.
 /// </summary>
 internal sealed class MergeWorld : IControlNode
 {
@@ -52,7 +52,9 @@ internal sealed class MergeWorld : IControlNode
 
     public int FailedWrites { get; private set; }
 
-    /// <summary>Decides how many rows of a write are written, if not all.</summary>
+    /// <summary>
+    /// Given the rows of a write, returns how many of them are stored; null for the default behaviour.
+    /// </summary>
     public Func<IReadOnlyList<WriteOperation>, int?>? Cut { get; set; }
 
     /// <summary>Whether any node was told that the source no longer exists.</summary>
@@ -82,7 +84,7 @@ internal sealed class MergeWorld : IControlNode
 
     public MetaRegistry Registry => _controller.Registry!;
 
-    /// <summary>Starts a new controller from the rows. The old one's messages stay in flight.</summary>
+    /// <summary>Starts a new controller from the stored rows. The old controller's messages stay in flight.</summary>
     public void ChangeController()
     {
         _term++;

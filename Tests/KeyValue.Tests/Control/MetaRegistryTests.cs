@@ -138,7 +138,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_node_that_falls_silent_leads_nothing_is_suspected_and_then_gone()
+    public void A_node_that_stops_reporting_no_longer_counts_as_leader_and_becomes_suspected_and_then_gone()
     {
         Tell(0, Group(1, "", "", 1, 1));
         _registry.Take(Nodes[1], Report(1, [], isFull: true), Options.SuspectAfter);
@@ -294,7 +294,7 @@ public sealed class MetaRegistryTests
     }
 
     [Fact]
-    public void A_learners_time_counts_from_its_first_report_and_a_cancelled_move_is_forgotten()
+    public void Catch_up_time_counts_from_the_first_report_of_a_learner_and_a_cancelled_move_is_forgotten()
     {
         GroupDescriptor group = Group(1, "", "", 1, 2);
         group = group with
@@ -336,14 +336,14 @@ public sealed class MetaRegistryTests
         _registry.MakeDurable(_registry.Revision);
         Assert.Equal(1, _registry.LevelToTell(muchLater));
         Assert.Equal(1, Reread(_registry).Level);
-        // The level never falls.
+        // The cluster's feature level never falls, even if a node reports a lower one.
         _registry.Take(Nodes[2], Report(2, []), muchLater);
         Assert.False(_registry.RaiseLevel(muchLater));
         Assert.Equal(1, _registry.Level);
     }
 
     [Fact]
-    public void A_node_that_was_removed_counts_until_it_has_no_replicas()
+    public void A_removed_node_without_replicas_does_not_hold_back_the_feature_level()
     {
         for (int node = 0; node < 3; node++) _registry.Take(Nodes[node], Report(node, [], isFull: true) with { Level = 1 }, default);
         Assert.False(_registry.RaiseLevel(default));

@@ -31,7 +31,7 @@ public sealed class NodeAgentTests
     }
 
     [Fact]
-    public void Without_an_answer_every_member_of_the_cluster_is_asked_and_none_that_left()
+    public void An_agent_that_gets_no_answer_asks_every_current_member_but_no_former_member()
     {
         _node.Formation = _node.Formation with
         {

@@ -139,7 +139,7 @@ public sealed class OrderedMapPropertyTests
     [InlineData(52, 70)]
     [InlineData(53, 5000)]
     [InlineData(54, 20_000)]
-    public void Maps_that_are_joined_hold_what_both_held_and_change_as_one(int seed, int keys)
+    public void A_joined_map_holds_the_rows_of_both_maps_and_can_still_be_changed(int seed, int keys)
     {
         var random = new Random(seed);
         byte[][] pool = [.. Enumerable.Range(0, keys).Select(_ => Bytes.RandomKey(random))];

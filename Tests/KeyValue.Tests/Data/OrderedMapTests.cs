@@ -86,7 +86,7 @@ public sealed class OrderedMapTests
     {
         var map = new OrderedMap();
         for (int i = 0; i < 50_000; i++) map.Set(Bytes.Of($"key-{i:D12}"), new byte[256]);
-        // A row takes 40 bytes for the key, 280 for the value, and 34 to 40 for the slot.
+        // A row takes 40 bytes for the key, 280 for the value, and 34 to 40 for its share of the tree's nodes.
         Assert.InRange(map.MemoryBytes / 50_000, 354, 360);
     }
 

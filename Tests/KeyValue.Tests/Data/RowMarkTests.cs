@@ -47,7 +47,7 @@ public sealed class RowMarkTests
         map.Set("k"u8, [1], new RowMark(6, 70));
         Assert.Equal(70, map.EarliestDeadline);
         map.Set("k"u8, [1], new RowMark(7));
-        // The earliest deadline is only a lower bound until the next search.
+        // EarliestDeadline may still show the removed deadline. The next search for expired rows corrects it.
         Assert.Empty(Due(map, 70, 10));
         Assert.Equal(long.MaxValue, map.EarliestDeadline);
     }

@@ -43,7 +43,8 @@ public sealed class EarlyExpiryTests
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Seed = seed });
         KvClient client = cluster.CreateClient();
         cluster.Run(() => client.PutAsync("a", "1", Seconds(600)));
-        // The silent group logs its time once a minute, so the restart loses 40 seconds.
+        // A silent group writes its time to the log once a minute. A restart after 100 seconds therefore sets the
+        // leader's group time back by 40 seconds.
         cluster.RunFor(Seconds(100));
         NodeName restarted = RestartAndElectLeader(cluster);
 

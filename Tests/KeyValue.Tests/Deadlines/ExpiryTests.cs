@@ -41,7 +41,7 @@ public sealed class ExpiryTests
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
-        // The session of this put makes the group log its time. The pause then makes that logged time stale.
+        // This put opens a session, so the group writes its time to the log. After the pause, that time is stale.
         cluster.Put(client, "x", "1");
         cluster.RunFor(Seconds(10));
         Running<bool>[] leases = [.. new[] { "a", "b", "y", "z" }.Select((key, i) =>
@@ -58,7 +58,7 @@ public sealed class ExpiryTests
     [Fact]
     public void A_silent_group_wakes_when_a_row_is_due_and_falls_silent_again() => WakeForDeadlines(default);
 
-    /// <summary>Throws on a violation, so that it can also find deliberate bugs.</summary>
+    /// <summary>Throws if a check fails. The tests of deliberate bugs also run this scenario.</summary>
     internal static void WakeForDeadlines(FaultPoints faults)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Faults = faults });

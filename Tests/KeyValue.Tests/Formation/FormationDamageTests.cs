@@ -3,7 +3,9 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
-/// <summary>Damaged bytes with a valid checksum, mostly found by <c>Tests/Fuzz</c>.</summary>
+/// <summary>
+/// Tests formation data that is damaged but has a valid checksum. <c>Tests/Fuzz</c> found most of these cases.
+/// </summary>
 public sealed class FormationDamageTests
 {
     private static readonly FormationPlan Plan =

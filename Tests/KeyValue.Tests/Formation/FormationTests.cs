@@ -191,7 +191,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void If_two_nodes_have_different_plans_the_deciding_one_waits()
+    public void If_two_nodes_have_different_plans_the_node_that_decides_the_formation_waits()
     {
         var cluster = new StoreCluster(new StoreClusterOptions
         {
@@ -227,8 +227,8 @@ public class FormationTests
     }
 
     /// <summary>
-    /// The misconfigured node plans a cluster of two nodes, so it alone is half of that plan. The other node in its
-    /// plan must keep running, although the remaining nodes with the correct plan are not up yet.
+    /// The misconfigured node lists only two nodes, so it alone is half of the cluster that it expects. The other node
+    /// on its list must keep running, even while no other correctly configured node is up.
     /// </summary>
     [Fact]
     public void A_node_configured_for_fewer_nodes_stops_none_of_the_others()
@@ -331,7 +331,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void A_node_that_missed_the_record_gets_it_when_it_asks_again()
+    public void A_node_that_missed_the_formation_record_gets_it_when_it_asks_again()
     {
         var cluster = new StoreCluster(new StoreClusterOptions());
         NodeName late = cluster.Names[2];
@@ -349,12 +349,12 @@ public class FormationTests
         Assert.True(heard > 0);
         cluster.Network.Filter = null;
         cluster.RunUntil(() => cluster.Nodes[late].Formed.IsCompletedSuccessfully, Seconds(5), "it is told");
-        // This works even if the deciding node is gone by then.
+        // The late node has joined the same cluster as the others.
         RequireOneCluster(cluster);
     }
 
     [Fact]
-    public void Any_formed_node_can_send_the_record()
+    public void Any_formed_node_can_send_the_formation_record()
     {
         var cluster = new StoreCluster(new StoreClusterOptions());
         NodeName late = cluster.Names[2], decider = cluster.Names[0];

@@ -29,13 +29,13 @@ public class LateNodeTests
         Assert.Equal("v", cluster.Get(cluster.CreateClient(), "k"));
     }
 
-    /// <summary>The first late node would be the deciding node if the cluster were formed now.</summary>
+    /// <summary>If no cluster existed yet, the first late node would be the node that decides its formation.</summary>
     [Fact]
     public void One_late_node_does_not_answer_another_on_behalf_of_the_cluster()
     {
         NodeName other = new("node-9");
         StoreCluster cluster = Start(joinsIfFormed: true);
-        // The node can send to the cluster but gets no answers.
+        // Cut the links between node-9 and the cluster's members, in both directions.
         foreach (NodeName node in cluster.Names) cluster.Network.Cut(node, other);
         cluster.Network.Cut(other, cluster.Names[0]);
         foreach (NodeName node in cluster.Names.Skip(1)) cluster.Network.Cut(other, node);
@@ -60,7 +60,9 @@ public class LateNodeTests
             cluster.Nodes[s_late].Formed.Exception!.InnerException!.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>For an existing member, only the list of nodes may differ.</summary>
+    /// <summary>
+    /// A member may restart with a different list of nodes, but the rest of its formation plan must stay the same.
+    /// </summary>
     [Fact]
     public void Different_groups_are_refused_even_if_the_node_may_join()
     {

@@ -18,7 +18,7 @@ public sealed class OldCopyTests
         cluster.CrashNode(N3);
         SimulatedDisk old = cluster.Disks[N3].Clone();
         Start(cluster, N3);
-        // N2 misses the write. Later it is the only node that the old copy can meet.
+        // N2 misses the write. Later it is the only peer that the node with the old copy can reach.
         cluster.CrashNode(N2);
         cluster.Put(client, "paid", "yes");
         cluster.CrashNode(N1);
@@ -75,7 +75,7 @@ public sealed class OldCopyTests
         RequireRefused(cluster, N3);
     }
 
-    /// <summary>That happens when a machine is restored together with its memory.</summary>
+    /// <summary>A running node's folder can revert when a machine is restored together with its memory.</summary>
     [Fact]
     public void A_running_node_stops_if_its_folder_holds_less_than_it_once_reported()
     {
@@ -97,7 +97,9 @@ public sealed class OldCopyTests
         Assert.Equal(written, cluster.Nodes[N1].Storage.Written);
     }
 
-    /// <summary>Such a copy has no formation record, so it looks like the folder of a new node.</summary>
+    /// <summary>
+    /// A copy from before formation has no formation record, so it looks like the folder of a new node.
+    /// </summary>
     [Fact]
     public void A_copy_made_before_the_cluster_formed_is_refused_too()
     {
@@ -114,7 +116,7 @@ public sealed class OldCopyTests
         cluster.CrashNode(N1);
         cluster.CrashNode(N3);
         cluster.Disks[N3] = old;
-        // The messages about folders are lost for a while.
+        // For a while, drop the messages in which nodes compare the histories of their data folders.
         cluster.Network.Heal();
         cluster.Network.Filter = (_, _, frame) => !FormationMessage.IsFormationFrame(frame.Span)
             || FormationMessage.Decode(frame.Span) is not (FolderTold or FolderAnswer);
@@ -188,7 +190,7 @@ public sealed class OldCopyTests
     }
 
     [Fact]
-    public void A_majority_is_enough_after_a_restart_of_all()
+    public void A_majority_of_nodes_can_serve_after_the_whole_cluster_restarts()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -291,7 +293,7 @@ public sealed class OldCopyTests
         }
     }
 
-    /// <summary>This happens during a rolling upgrade to this version.</summary>
+    /// <summary>Nodes of both versions run side by side during a rolling upgrade.</summary>
     [Fact]
     public void A_node_still_works_with_nodes_that_run_an_earlier_version()
     {
@@ -326,7 +328,10 @@ public sealed class OldCopyTests
         Assert.Equal(remembers, folder.Remembers(new FolderLife(life, written)));
     }
 
-    /// <summary>This happens if a node restarts many times while another node is down.</summary>
+    /// <summary>
+    /// A folder records only a limited number of its node's runs. If the node restarts many times while a peer is down,
+    /// the last run that the peer knows may no longer be recorded.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(FolderHistory.MostLives - 1)]

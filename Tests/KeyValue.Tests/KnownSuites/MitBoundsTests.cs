@@ -14,7 +14,7 @@ public class MitBoundsTests(ITestOutputHelper output)
 {
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 10).Select(seed => (ulong)seed)];
 
-    /// <summary>Both for a new cluster and after a restart of all nodes.</summary>
+    /// <summary>The time limit applies both to a new cluster and after a restart of all nodes.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void First_election_takes_less_than_five_seconds(ulong seed)

@@ -29,7 +29,7 @@ public sealed class MitShardTests
         Write(cluster, client, "joined");
         Leave(cluster, cluster.Names[0]);
         Expect(cluster, client, "joined");
-        // No data is left only on the node that has left.
+        // Crash the node that has left, to prove that it holds no data that the others lack.
         cluster.CrashNode(cluster.Names[0]);
         Expect(cluster, client, "joined");
         Write(cluster, client, "left");
@@ -119,7 +119,7 @@ public sealed class MitShardTests
     {
         StoreCluster cluster = Start();
         Write(cluster, cluster.CreateClient(), "a");
-        // Otherwise the controller begins to balance before it knows that two nodes leave.
+        // Switch balancing off, or the controller would move replicas before it knows that two nodes are leaving.
         cluster.Administer(new SwitchBalanceRequest(On: false));
         Enter(cluster, Late);
         foreach (NodeName node in cluster.Names.Take(2)) cluster.Administer(new DrainNodeRequest(node));
@@ -162,7 +162,7 @@ public sealed class MitShardTests
         Write(cluster, client, "a");
         // Only the test moves replicas.
         cluster.Administer(new SwitchBalanceRequest(On: false));
-        // A group's new replica hears nothing, so that its move does not end.
+        // One group's new replica receives no messages, so that group's move cannot finish.
         Enter(cluster, Late);
         cluster.Isolate(Late[0]);
         GroupId[] here = [.. cluster.GroupIds().Where(group => cluster.DescriptorOf(group).Replicas

@@ -128,7 +128,7 @@ internal sealed class ShardRun
         GroupId[] groups = _cluster.GroupIds();
         GroupDescriptor group = _cluster.DescriptorOf(groups[_random.Next(groups.Length)]);
         NodeName[] others = [.. _cluster.Names.Where(name => group.Replicas.All(r => r.Node != name))];
-        // About every third move is that of the leader.
+        // About one move in three picks the leader's replica.
         NodeName from = _random.Next(3) == 0 && _cluster.LeaderOf(group.Group) is { } leader
             ? leader
             : group.Replicas[_random.Next(group.Replicas.Count)].Node;

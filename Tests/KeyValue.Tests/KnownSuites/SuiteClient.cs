@@ -115,7 +115,7 @@ internal abstract class SuiteClient(int number, KvClient store, Random random, S
             var written = _values.Select((value, i) => (Key(i), value));
             var found = (await History.ScanAsync(Number, Store, Key(0), Key(_values.Count)))
                 .ConvertAll(row => (row.Key, row.Value));
-            // Assert.Equal is slow, so it only describes a difference.
+            // Assert.Equal is slow, so call it only on a mismatch, for its failure message.
             if (!written.SequenceEqual(found)) Assert.Equal(written, found);
             Reads++;
         }

@@ -46,7 +46,10 @@ internal sealed record SuiteOptions
     /// <summary>The size of a log segment. If the log has a limit, this is that limit, but at least 4 KiB.</summary>
     public int SegmentBytes => LogLimitBytes is { } limit ? Math.Max(limit, 4096) : 1 << 20;
 
-    /// <summary>One round may be too short for a partition to make a follower need a snapshot.</summary>
+    /// <summary>
+    /// The number of rounds. Cases with partitions and a log limit need more, because one round may be too short for a
+    /// follower to fall so far behind that it needs a snapshot.
+    /// </summary>
     public int Rounds => HasPartitions && LogLimitBytes is not null ? 3 : Effort.Of(1, thorough: 3);
 
     public TimeSpan Round { get; init; } = TimeSpan.FromSeconds(5);

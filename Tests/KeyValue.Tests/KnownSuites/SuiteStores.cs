@@ -6,7 +6,8 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.KnownSuites;
 
 /// <summary>
-/// One group on all nodes. Each client has its own connection, which can be cut off from individual nodes.
+/// A cluster with one group that has a replica on every node. Each client has its own connection, which can be cut off
+/// from individual nodes.
 /// </summary>
 internal class SharedKey
 {
@@ -83,7 +84,7 @@ internal sealed class PartedStore : SharedKey
 
     public string? Get(int client) => Get(client, "1");
 
-    /// <summary>Lets a write and a read wait on the side of the old leader.</summary>
+    /// <summary>Starts a write and a read in the old leader's partition, where they cannot complete.</summary>
     public void BeginInMinority()
     {
         _write = Cluster.Begin(async () =>

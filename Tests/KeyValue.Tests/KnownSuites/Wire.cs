@@ -15,7 +15,7 @@ internal sealed class Wire
 
     public int Messages { get; private set; }
 
-    /// <summary>Log entries in all appends.</summary>
+    /// <summary>The total number of log entries in the delivered AppendEntries messages.</summary>
     public int Entries { get; private set; }
 
     public int Of<T>() where T : RaftMessage => _byType.GetValueOrDefault(typeof(T));

@@ -131,7 +131,7 @@ public class SilentGroupTests
     }
 
     [Fact]
-    public void A_node_whose_log_fails_in_silence_is_replaced_as_leader()
+    public void The_leader_of_a_silent_group_is_replaced_when_its_log_fails()
     {
         StoreCluster cluster = Asleep();
         GroupId led = new(2);

@@ -4,7 +4,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Maintenance;
 
-/// <summary>Replicas compare their digests.</summary>
+/// <summary>Tests how replicas compare digests of their state to find a replica that has diverged.</summary>
 public sealed class ComparisonTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions

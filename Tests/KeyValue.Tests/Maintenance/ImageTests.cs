@@ -7,7 +7,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Maintenance;
 
-/// <summary>The image of a cluster that a backup reads.</summary>
+/// <summary>Tests images: the consistent views of all groups that a backup reads.</summary>
 public sealed class ImageTests
 {
     [Fact]

@@ -74,7 +74,8 @@ public sealed class RestoreTests
     [Theory]
     [InlineData(20, 4)]
     [InlineData(300, 1)]
-    public void Several_loads_are_under_way_only_while_answers_are_quick(int milliseconds, int expected)
+    public void A_restore_sends_batches_concurrently_only_while_they_are_answered_quickly(
+        int milliseconds, int expected)
     {
         var connection = new WrappedConnection(_cluster);
         int underWay = 0, most = 0;

@@ -5,13 +5,16 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Nodes;
 
-/// <summary>A split starts a replica while that replica already exists, is being opened or is being removed.</summary>
+/// <summary>
+/// Tests races in the creation and removal of replicas. For example, a node applies a split and must start the new
+/// group's replica, but a message from that group has already made the node create an empty one.
+/// </summary>
 public sealed class BirthTests
 {
     private static readonly GroupId Child = new(2);
     private static readonly ReplicaId Id = new(1);
 
-    // The host opens no replica by itself, so the test decides the order.
+    // Replicas are not opened automatically here, so each test decides when to open them.
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
     {
         PerNode = options => options with { ReplicaWanted = null },
@@ -34,7 +37,7 @@ public sealed class BirthTests
     }
 
     [Fact]
-    public void An_instance_that_is_not_adopted_leaves_the_hosts_timer_alone()
+    public void A_replica_instance_that_the_node_rejects_does_not_start_or_stop_the_host_timer()
     {
         List<bool> ticking = [];
         _node.Create(Child, Id);

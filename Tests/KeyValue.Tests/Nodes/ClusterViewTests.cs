@@ -18,7 +18,7 @@ public class ClusterViewTests
     [InlineData("leader 3,down 0,candidate 9", "node-1", 3ul)]
     // A majority is in a later term, so the old leader no longer counts.
     [InlineData("leader 3,candidate 4,follower 4", null, 4ul)]
-    // An isolated old leader beside the new one.
+    // An isolated old leader and the new leader both claim to lead.
     [InlineData("leader 3,leader 5,follower 5", "node-2", 5ul)]
     [InlineData("leader 3,follower 5,follower 5", null, 5ul)]
     [InlineData("follower 3,follower 3,down 0", null, 3ul)]

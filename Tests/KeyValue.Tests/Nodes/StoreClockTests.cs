@@ -7,7 +7,9 @@ namespace Orleans.Raft.KeyValue.Tests.Nodes;
 
 public sealed class StoreClockTests
 {
-    /// <summary>Linux counts sleep in <c>/proc/uptime</c>, to a hundredth of a second.</summary>
+    /// <summary>
+    /// The reference is Linux's <c>/proc/uptime</c>, which includes time spent suspended and has a resolution of 10 ms.
+    /// </summary>
     [Fact]
     public void The_clock_shows_the_time_since_boot_including_sleep()
     {
@@ -30,7 +32,7 @@ public sealed class StoreClockTests
         }
     }
 
-    /// <summary>Leases depend on this in every host.</summary>
+    /// <summary>Leases are safe only if every host uses a clock that keeps running while the machine sleeps.</summary>
     [Fact]
     public void No_node_runs_on_the_systems_clock_which_stands_still_while_the_machine_sleeps()
     {

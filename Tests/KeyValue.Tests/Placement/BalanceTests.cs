@@ -32,7 +32,7 @@ public sealed class BalanceTests
         Assert.InRange(Spread(world, world.ReplicasOn), 0, 1);
     }
 
-    /// <summary>TinyKV TestBalance3C: a difference of one is left alone.</summary>
+    /// <summary>TinyKV TestBalance3C: no replica moves if the nodes' replica counts differ by only one.</summary>
     [Fact]
     public void Nothing_moves_unless_it_improves_the_balance()
     {

@@ -26,7 +26,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void Nothing_is_merged_unless_that_is_wanted()
+    public void Nothing_is_merged_unless_automatic_merging_is_enabled()
     {
         ModelGroup[] groups = [Group(1, "", "m", 1), Group(2, "m", "", 1)];
         Assert.Single(Decide(groups));

@@ -78,7 +78,7 @@ public sealed class RepairTests
         Assert.Contains("node-4 has not caught up within 00:10:00", given.ToString(), StringComparison.Ordinal);
         world.Apply(given);
         Assert.Equal(Name(5), Assert.IsType<AddLearnerDecision>(Assert.Single(world.Decide())).Node);
-        // Retrying on the same node is better than having no replica.
+        // With node-5 gone too, the controller tries node-4 again rather than leave the group a replica short.
         world.Silence(5, Gone);
         Assert.Equal(Name(4), Assert.IsType<AddLearnerDecision>(Assert.Single(world.Decide())).Node);
     }

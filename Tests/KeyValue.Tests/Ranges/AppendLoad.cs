@@ -49,7 +49,7 @@ internal sealed class AppendLoad
         RequireEqual(expected, _cluster.Run(() => ScanAsync(fresh, "", reverse: true)));
     }
 
-    // Assert.Equal is slow, so use it only to describe a difference.
+    // Assert.Equal is slow, so call it only on a mismatch, for its failure message.
     private static void RequireEqual(List<string> expected, List<string> actual)
     {
         if (!expected.SequenceEqual(actual)) Assert.Equal(expected, actual);

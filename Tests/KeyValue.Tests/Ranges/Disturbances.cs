@@ -17,7 +17,7 @@ internal static class Disturbances
         };
     };
 
-    /// <summary>Another node is cut off.</summary>
+    /// <summary>Heals the network, then cuts off one random node.</summary>
     public static void Part(StoreCluster cluster, Random random)
     {
         cluster.Network.Heal();

@@ -123,7 +123,7 @@ public sealed class MergeClusterTests
     }
 
     [Fact]
-    public void A_step_that_does_not_fit_is_refused_with_the_reason_and_clients_cannot_ask_for_one()
+    public void An_invalid_merge_step_is_refused_with_a_reason_and_clients_cannot_send_merge_steps()
     {
         StoreCluster cluster = StartSplit(1);
         Replica lower = cluster.ReplicaOn(cluster.Leader());
@@ -196,15 +196,18 @@ public sealed class MergeClusterTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_and_merges_under_load_on_an_unreliable_network(ulong seed) => RunLoad(seed, Disturbances.Loss(0.05));
+    public void Splits_and_merges_under_load_lose_nothing_on_an_unreliable_network(ulong seed) =>
+        RunLoad(seed, Disturbances.Loss(0.05));
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_and_merges_under_load_with_partitions(ulong seed) => RunLoad(seed, Disturbances.Part);
+    public void Splits_and_merges_under_load_lose_nothing_during_partitions(ulong seed) =>
+        RunLoad(seed, Disturbances.Part);
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_and_merges_under_load_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
+    public void Splits_and_merges_under_load_lose_nothing_while_nodes_crash(ulong seed) =>
+        RunLoad(seed, Disturbances.Crash);
 
     [Fact]
     public void A_paged_scan_keeps_its_position_across_merges()
@@ -271,8 +274,8 @@ public sealed class MergeClusterTests
     }
 
     /// <summary>
-    /// Merges and splits can change a group's range completely after a session was opened. So the current owner of its
-    /// old keys need not be the group that has its sessions.
+    /// Merges and splits can change a group's range completely after a session was opened. The session may then be in
+    /// one group while the keys that it wrote belong to another.
     /// </summary>
     [Fact]
     public void A_write_with_a_lost_answer_is_retried_at_the_group_with_its_session_not_the_owner_of_the_old_keys()
@@ -353,7 +356,8 @@ public sealed class MergeClusterTests
             cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(100)));
             disturb(cluster, random);
             cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(3000)));
-            // A node that missed the split of a group that is now gone needs to reach the new group's leader.
+            // Heal the network. If a node missed a split and the parent group has since been merged away, the node can
+            // catch up only from the leader of the split-off group.
             cluster.Network.Heal();
             cluster.RunUntil(() => merge.HasEnded, Seconds(100), $"the merge of {source} into {target} ended");
             if (merge.Result == MergeOutcome.Abandoned) abandoned++;
@@ -391,7 +395,7 @@ public sealed class MergeClusterTests
         cluster.Network.Faults = new NetworkFaults();
         cluster.ClientLoss = 0;
         cluster.RunFor(Seconds(3));
-        // Remove the replicas on nodes that were down or cut off.
+        // Remove the replicas of merged groups that remain on nodes that were down or cut off.
         foreach (GroupId group in gone)
             cluster.Run(() => new MergeDrive(cluster, new MergeId(0), group, First).RetireAsync());
     }

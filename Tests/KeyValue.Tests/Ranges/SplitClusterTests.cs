@@ -128,15 +128,16 @@ public sealed class SplitClusterTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_under_load_on_an_unreliable_network(ulong seed) => RunLoad(seed, Disturbances.Loss(0.05));
+    public void Splits_under_load_lose_nothing_on_an_unreliable_network(ulong seed) =>
+        RunLoad(seed, Disturbances.Loss(0.05));
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_under_load_with_partitions(ulong seed) => RunLoad(seed, Disturbances.Part);
+    public void Splits_under_load_lose_nothing_during_partitions(ulong seed) => RunLoad(seed, Disturbances.Part);
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Splits_under_load_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
+    public void Splits_under_load_lose_nothing_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
 
     [Theory]
     [MemberData(nameof(Seeds))]

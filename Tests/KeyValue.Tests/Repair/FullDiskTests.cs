@@ -28,7 +28,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void Writes_are_refused_in_time_and_deleting_makes_room_again()
+    public void Writes_are_refused_before_the_disk_fills_up_and_deletes_free_space_again()
     {
         for (int round = 0; round < 2; round++)
         {
@@ -70,7 +70,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_transaction_that_has_committed_is_finished()
+    public void A_committed_transaction_applies_all_its_writes_even_if_a_disk_is_full()
     {
         HeldCommit held = new HeldCommit(resolves: false).StopBefore(OperationKind.Finish);
         foreach (StoreNode node in held.Cluster.Nodes.Values)
@@ -81,7 +81,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_full_node_that_is_stopped_holds_up_nobody()
+    public void A_stopped_node_with_a_full_disk_does_not_block_writes()
     {
         Fill();
         _cluster.CrashNode(Small);

@@ -17,7 +17,7 @@ public sealed class RandomRecoveryTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Every_key_has_one_owner_again_and_its_versions_go_on_growing(int seed)
+    public void After_a_recovery_every_key_has_one_owner_and_its_versions_keep_growing(int seed)
     {
         var random = new Random(seed);
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue.Tests.Repair;
 /// <summary>Shortcuts for tests of recoveries.</summary>
 internal static class RecoveryExtensions
 {
-    /// <summary>Asks one node once.</summary>
+    /// <summary>Sends a recovery request to one node, without retrying.</summary>
     public static AdministrationAnswer AskToRecover(this StoreCluster cluster, RecoverRequest request, int turn = 0)
     {
         cluster.RunUntil(() => cluster.Nodes.Values.Any(node => node.CanRecover), Seconds(10), "a node is up");

@@ -34,7 +34,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_plan_changes_nothing_and_its_consent_covers_no_other_loss()
+    public void Planning_a_recovery_changes_nothing_and_consent_applies_only_to_that_plan()
     {
         StoreCluster cluster = Start();
         KvClient client = cluster.CreateClient();
@@ -49,7 +49,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_group_that_has_a_majority_is_refused()
+    public void Recovery_is_refused_for_a_group_that_still_has_a_majority()
     {
         StoreCluster cluster = Start();
         cluster.CrashNode(Lost[0]);
@@ -59,7 +59,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_node_that_another_node_hears_is_not_given_up()
+    public void Recovery_does_not_expel_a_node_that_another_node_can_still_reach()
     {
         StoreCluster cluster = Start();
         cluster.Network.Part([Lost[0]], [Survivor]);
@@ -126,7 +126,7 @@ public sealed class RecoveryTests
     [Theory]
     [InlineData(OperationKind.Decide, "0 0 0")]
     [InlineData(OperationKind.Finish, "1 1 1")]
-    public void An_open_transaction_ends_as_its_decision_says(OperationKind step, string rows)
+    public void After_a_recovery_an_open_transaction_follows_its_recorded_decision(OperationKind step, string rows)
     {
         HeldCommit held = new HeldCommit().StopBefore(step);
         held.Cluster.RunFor(Seconds(0.01));

@@ -38,7 +38,7 @@ public class CandidacyTests
     }
 
     [Fact]
-    public void A_node_that_returns_takes_no_group_back()
+    public void A_returning_node_does_not_reclaim_leadership_of_its_groups()
     {
         StoreCluster cluster = Start(seed: 1);
         NodeName dead = cluster.Leader();

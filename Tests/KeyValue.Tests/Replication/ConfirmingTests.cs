@@ -6,7 +6,8 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
 /// <summary>
-/// On storage that another process can open, a replica checks its ownership before it confirms a read round.
+/// If another process can open a replica's storage, the replica checks that it still owns the storage before it
+/// confirms a read round.
 /// </summary>
 public class ConfirmingTests
 {
@@ -48,7 +49,7 @@ public class ConfirmingTests
     {
         StoreCluster cluster = Start();
         NodeName leader = cluster.Leader();
-        // The followers' ownership checks get no answer, so their nodes do not notice the other opening.
+        // The followers' ownership checks get no answer, so they do not notice that their storage was opened elsewhere.
         foreach (NodeName follower in cluster.Followers())
         {
             _storages[follower].IsTaken = true;

@@ -69,7 +69,7 @@ public class FailureTests
     }
 
     [Fact]
-    public void A_call_that_ends_at_a_replica_whose_disk_hangs_says_so()
+    public void A_call_that_fails_because_of_a_hung_disk_reports_the_cause()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 1 });
         KvClient client = cluster.CreateClient();

@@ -109,7 +109,7 @@ public class ReplicaLifeTests
             Assert.Equal(GroupReplyStatus.NotLeader, cluster.Execute(added, ReadOf("k", kind)).Status);
         Assert.Equal(GroupReplyStatus.NotLeader,
             cluster.Execute(added, Unsessioned(Operation.OpenSession(1000))).Status);
-        // The same holds after a restart.
+        // The empty replica still serves nothing after a restart.
         cluster.CrashNode(N4);
         cluster.StartNode(N4);
         cluster.RunUntil(() => cluster.Nodes.TryGetValue(N4, out StoreNode? node) && node.Find(First) is not null,
@@ -276,7 +276,7 @@ public class ReplicaLifeTests
         LeadFrom(cluster, N1);
         Assert.Equal(AnswerStatus.Ok, cluster.Execute(cluster.ReplicaOn(N1), append).Only().Status);
         Assert.Equal("x", cluster.Get(cluster.CreateClient(), "k"));
-        // The same holds after all nodes have restarted.
+        // The value and the new replica survive a restart of all nodes.
         foreach (NodeName node in cluster.Names) cluster.CrashNode(node);
         foreach (NodeName node in cluster.Names) cluster.StartNode(node);
         cluster.RunUntil(() => cluster.Nodes.Count == 5 && cluster.LeaderOf(First) is not null, Seconds(20),

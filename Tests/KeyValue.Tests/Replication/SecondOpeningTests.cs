@@ -7,8 +7,8 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Replication;
 
 /// <summary>
-/// A node is presumed dead and its database slot is opened elsewhere, but the node keeps running. These tests run the
-/// whole store with the PostgreSQL storage on simulated databases.
+/// A node is presumed dead, and a second instance opens its storage in the database, but the first keeps running. These
+/// tests run the whole store with the PostgreSQL storage on simulated databases.
 /// </summary>
 public class SecondOpeningTests
 {
@@ -28,7 +28,7 @@ public class SecondOpeningTests
     }
 
     [Fact]
-    public void The_earlier_opening_of_an_idle_leaders_storage_stops_by_itself_and_the_later_one_goes_on()
+    public void When_the_storage_of_an_idle_leader_is_reopened_the_old_instance_stops_and_the_new_one_continues()
     {
         _cluster.RunFor(Seconds(1));
         _cluster.StartElsewhere(_leader, following: [], isParted: false);
@@ -48,7 +48,7 @@ public class SecondOpeningTests
     /// with one follower.
     /// </summary>
     [Fact]
-    public void An_earlier_opening_that_is_cut_off_from_its_database_with_a_follower_serves_nothing()
+    public void An_old_instance_that_reaches_a_follower_but_not_its_database_serves_nothing()
     {
         CutOffWithAFollower(out NodeName follower, out NodeName other);
         Replica earlier = _first.Find(First)!;
@@ -73,7 +73,7 @@ public class SecondOpeningTests
     }
 
     [Fact]
-    public void Each_side_hears_its_own_opening_until_it_is_told_where_the_node_is()
+    public void A_peer_of_the_old_instance_hears_the_new_one_only_after_learning_its_location()
     {
         CutOffWithAFollower(out NodeName follower, out NodeName other);
         int byFirst = 0;
@@ -84,7 +84,7 @@ public class SecondOpeningTests
             if (from == _leader && to == follower) heardByFollower++;
             if (from == _leader && to == other) heardByOther++;
         };
-        // The name now refers to the instance that was opened second, so only that instance is paused.
+        // The node's name now refers to its second instance, so the first instance keeps running.
         _cluster.Pause(_leader);
         _cluster.RunFor(Seconds(1));
         Assert.True(byFirst > 0 && heardByFollower > 0, "the follower hears nothing of the node that it follows");

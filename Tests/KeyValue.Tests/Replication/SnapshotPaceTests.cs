@@ -111,7 +111,7 @@ public class SnapshotPaceTests
         Client = new KvClientOptions { Timeout = Seconds(20) },
     });
 
-    /// <summary>Isolates a follower and writes until it can learn the rest only by a snapshot.</summary>
+    /// <summary>Isolates a follower, then writes so much that the follower needs a snapshot to catch up.</summary>
     private static NodeName CutOff(StoreCluster cluster, KvClient client, int keys = 30, int bytes = 700)
     {
         NodeName behind = cluster.Followers()[0];
@@ -120,7 +120,9 @@ public class SnapshotPaceTests
         return behind;
     }
 
-    /// <summary>From now on such operations on a node's snapshot files do not end until released.</summary>
+    /// <summary>
+    /// Blocks the given kinds of disk operation on a node's snapshot files until the test releases them.
+    /// </summary>
     private void HoldSnapshotFiles(StoreCluster cluster, NodeName node, params DiskOperationKind[] kinds)
     {
         cluster.Disks[node].Latency = operation =>

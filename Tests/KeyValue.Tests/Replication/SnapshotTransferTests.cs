@@ -101,7 +101,7 @@ public class SnapshotTransferTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_receiver_that_restarts_in_the_middle_starts_again(ulong seed)
+    public void A_snapshot_transfer_starts_over_if_the_receiver_restarts(ulong seed)
     {
         var (cluster, client, behind) = CutOff(seed);
         CountParts(cluster, behind);
@@ -151,7 +151,7 @@ public class SnapshotTransferTests
     [InlineData(2)]
     [InlineData(15)]
     [InlineData(60)]
-    public void A_transfer_interrupted_by_silence_goes_on_afterwards(int seconds)
+    public void A_snapshot_transfer_continues_after_the_receiver_was_cut_off(int seconds)
     {
         var (cluster, client, behind) = CutOff(3);
         CountParts(cluster, behind);
@@ -168,7 +168,7 @@ public class SnapshotTransferTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_new_leader_in_the_middle_sends_its_own_snapshot(ulong seed)
+    public void A_leader_elected_during_a_snapshot_transfer_sends_its_own_snapshot(ulong seed)
     {
         var (cluster, client, behind) = CutOff(seed);
         CountParts(cluster, behind);
@@ -242,7 +242,7 @@ public class SnapshotTransferTests
     }
 
     [Fact]
-    public void A_chunk_of_another_snapshot_does_no_harm_in_the_turn_that_completes_one()
+    public void A_chunk_of_another_snapshot_does_not_disturb_a_transfer_that_is_completing()
     {
         var (cluster, client, behind) = CutOff(5);
         Replica receiver = cluster.ReplicaOn(behind);
@@ -258,7 +258,7 @@ public class SnapshotTransferTests
         };
         cluster.Network.Heal();
         cluster.RunUntil(() => _totalBytes > 0 && next == _totalBytes, Seconds(30), "the last part is there");
-        // Deliver the other chunk before each task, so that the order of the tasks does not matter.
+        // Any of the next tasks may complete the snapshot, so deliver a chunk of a different snapshot before each.
         for (int i = 0; i < 20; i++)
         {
             receiver.Deliver(leader,

@@ -28,7 +28,7 @@ public class RangeMapTests
             GroupDescriptor owner = Assert.Single(groups, group => group.Contains(key));
             Assert.Equal(owner.Group, map.Find(key).Group);
             Assert.Equal(owner, map.Find(owner.Group));
-            // The group before a bound is the last of those that hold a smaller key.
+            // FindBefore must return the last group whose range starts below the key.
             GroupDescriptor before = map.Groups.Last(group => NaiveByteOrder.Instance.Compare(group.Start, key) < 0);
             Assert.Equal(before.Group, map.FindBefore(key).Group);
         }
@@ -84,7 +84,7 @@ public class RangeMapTests
     }
 
     [Fact]
-    public void The_rest_of_an_older_descriptor_is_kept_as_a_guess()
+    public void Keys_that_a_newer_descriptor_no_longer_covers_stay_routed_to_the_old_group()
     {
         GroupDescriptor whole = FormationPlan.Create(Nodes[..3], [], new StoreLimits()).Groups[0];
         GroupDescriptor left = whole with { End = [7], RangeVersion = whole.RangeVersion + 1 };
@@ -241,7 +241,7 @@ public class RangeMapTests
         Learn(GroupReplyStatus.NotLeader, Nodes[1], Nodes[1]);
         Learn(GroupReplyStatus.Unavailable, null, Nodes[2]);
         Learn(GroupReplyStatus.Unavailable, null, Nodes[0]);
-        // An answer is ignored if the router has already moved on to another node.
+        // The router ignores a late answer from one node if it has already switched to another node.
         router.Learn(group.Group, Nodes[2], GroupReply.Of(GroupReplyStatus.NotLeader, Nodes[1]));
         Assert.Equal(Nodes[0], router.Pick(group.Group));
 

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>Tests the limit on the bytes of kept answers.</summary>
+/// <summary>Tests the size limit on the answers that a session keeps in order to answer retries.</summary>
 public sealed class KeptAnswerTests
 {
     private static readonly byte[] Mismatch = Operation.CompareAndSet(ColumnFamily.Default, "k"u8, null, null);
@@ -25,7 +25,7 @@ public sealed class KeptAnswerTests
     }
 
     [Fact]
-    public void A_mismatch_that_cannot_be_kept_is_busy_and_not_recorded()
+    public void A_mismatch_answer_that_does_not_fit_in_the_session_becomes_Busy_and_is_not_recorded()
     {
         Assert.Equal(AnswerStatus.Mismatch, _group.Write(_session, 2, 1, Mismatch).Status);
         Assert.Equal(AnswerStatus.Mismatch, _group.Write(_session, 3, 1, Mismatch).Status);

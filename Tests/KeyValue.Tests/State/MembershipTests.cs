@@ -81,7 +81,7 @@ public sealed class MembershipTests
         Assert.Equal([true, false, false, true], new[] { (300, home), ((int)highest.Value, home), (301, home),
             ((int)highest.Value, new NodeName("elsewhere")) }
             .Select(at => gone.HasLeft(new ReplicaId((ulong)at.Item1), at.Item2)));
-        // The id of a current member must not be encoded as the highest.
+        // The field for the highest id ever used is redundant if a member has that id, so the decoder rejects it.
         byte[] needless = [.. bytes[..^2], (byte)highest.Value];
         Assert.Contains("although a member has that id",
             Assert.Throws<InvalidDataException>(() => GroupDescriptor.Decode(needless)).Message, StringComparison.Ordinal);

@@ -91,7 +91,7 @@ public sealed class MergeTests
         Assert.Equal(AnswerStatus.Ok, source.Unsessioned(Operation.Thaw(First)).Status);
         Assert.False(source.State.IsFrozen);
         Assert.Equal(AnswerStatus.Ok, source.Write(session, 2, 2, put).Status);
-        // A late copy of the freeze.
+        // A delayed duplicate of the freeze command is refused.
         Assert.Equal(AnswerStatus.Refused, source.Unsessioned(FreezeOf(source, First)).Status);
         Assert.Equal(AnswerStatus.Ok, source.Write(session, 3, 3, put).Status);
     }
@@ -123,7 +123,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void Parts_are_taken_in_order_each_once_and_only_of_one_content()
+    public void The_target_accepts_chunks_once_and_in_order_and_only_from_the_same_content()
     {
         (TestGroup source, TestGroup target) = Pair();
         Freeze(source, First);
@@ -217,7 +217,7 @@ public sealed class MergeTests
         source.Write(session, 3, 2, append);
         Assert.Equal("1x", source.Write(session, 4, 2, compare).Value);
         source.Write(session, 5, 2, Operation.Delete(0, "z"u8));
-        // A session that the split left on both sides.
+        // Session 1 was opened before the split, so it exists in both groups.
         Assert.Equal(AnswerStatus.Ok, target.Write(TestGroup.SessionOf(1), 5, 5, AppendX).Status);
         Merge(source, target, First);
         Assert.Equal(AnswerStatus.Ok, target.Write(session, 3, 2, append).Status);
@@ -294,7 +294,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void A_session_that_nobody_used_on_one_side_lives_on_as_it_is_on_the_other()
+    public void A_merge_keeps_a_session_that_was_used_in_only_one_of_the_groups()
     {
         foreach (bool takesUpper in new[] { true, false })
         {
@@ -327,7 +327,7 @@ public sealed class MergeTests
         forgetting.Unsessioned(Operation.AdvanceTime(500_000));
         (TestGroup source, TestGroup target) = takesUpper ? (upper, lower) : (lower, upper);
         Merge(source, target, First);
-        // A copy of a write that was applied before its session was forgotten.
+        // Retry a write that was applied before its session was forgotten.
         TestGroup restored = new(SnapshotTests.Copy(target.State.Snapshot()));
         foreach (TestGroup group in new[] { target, restored })
         {
@@ -339,7 +339,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void More_sessions_or_kept_answers_than_a_group_may_have_are_not_taken_over()
+    public void A_merge_is_refused_if_it_would_exceed_the_limits_on_sessions_or_kept_answers()
     {
         var limits = new StoreLimits { MaxSessions = 4, MaxValueBytes = 100, SessionAnswerBytes = 200 };
         (TestGroup source, TestGroup target) = Pair(limits);
@@ -366,7 +366,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void Steps_beside_other_commands_or_in_a_session_are_malformed()
+    public void A_merge_step_is_malformed_if_it_shares_a_batch_or_belongs_to_a_session()
     {
         (TestGroup source, TestGroup _) = Pair();
         byte[] freeze = FreezeOf(source, First);
@@ -380,7 +380,7 @@ public sealed class MergeTests
     }
 
     [Fact]
-    public void A_child_begins_without_its_parents_merges()
+    public void A_split_off_group_does_not_inherit_the_merge_state_of_its_parent()
     {
         (TestGroup source, TestGroup target) = Pair();
         Merge(source, target, First);

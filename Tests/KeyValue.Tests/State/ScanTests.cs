@@ -72,7 +72,7 @@ public sealed class ScanTests
     }
 
     [Fact]
-    public void A_page_holds_at_most_its_bytes_but_at_least_one_row()
+    public void A_page_respects_its_byte_limit_but_holds_at_least_one_row()
     {
         var group = new TestGroup(new StoreLimits { ScanPageBytes = 100 });
         var client = new TestClient(group);

@@ -64,7 +64,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void An_acknowledged_number_is_refused_and_not_applied()
+    public void A_write_with_an_acknowledged_sequence_number_is_refused_and_not_applied()
     {
         SessionId session = _group.Open();
         _group.Write(session, 1, 1, AppendX);
@@ -72,7 +72,7 @@ public sealed class SessionTests
         _group.Write(session, 4, 3, AppendX);
         Assert.Equal(AnswerStatus.SequenceTooOld, _group.Write(session, 1, 1, AppendX).Status);
         Assert.Equal(AnswerStatus.SequenceTooOld, _group.Write(session, 2, 3, AppendX).Status);
-        // A late message with a lower first unacknowledged number does not bring anything back.
+        // A late message acknowledges fewer writes, but that does not make old sequence numbers valid again.
         Assert.Equal(AnswerStatus.SequenceTooOld, _group.Write(session, 2, 1, AppendX).Status);
         Assert.Equal(AnswerStatus.SequenceTooOld, _group.Write(session, 0, 0, AppendX).Status);
         Assert.Equal("xxx", _group.Get("k").Value);
@@ -80,7 +80,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void A_number_beyond_the_window_is_refused_and_can_be_applied_once_the_window_moved()
+    public void A_sequence_number_beyond_the_window_is_refused_until_the_window_advances()
     {
         SessionId session = _group.Open();
         Assert.Equal(AnswerStatus.WindowExceeded, _group.Write(session, 41, 1, AppendX).Status);
@@ -136,7 +136,7 @@ public sealed class SessionTests
     }
 
     [Fact]
-    public void Other_refusals_are_recorded()
+    public void A_session_records_a_Malformed_answer_and_repeats_it_on_a_retry()
     {
         SessionId session = _group.Open();
         Assert.Equal(AnswerStatus.Malformed, _group.Write(session, 1, 1, [99]).Status);

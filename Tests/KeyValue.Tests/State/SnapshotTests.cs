@@ -12,7 +12,7 @@ public sealed class SnapshotTests
     [InlineData(7)]
     [InlineData(4096)]
     [InlineData(1 << 20)]
-    public void A_state_comes_back_from_pieces_of_any_size(int pieceBytes)
+    public void A_snapshot_can_be_decoded_from_pieces_of_any_size(int pieceBytes)
     {
         TestGroup group = Filled(1, pieceBytes == 1 ? 500 : 3000);
         GroupStateSnapshot snapshot = group.State.Snapshot();
@@ -90,7 +90,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void An_empty_state_comes_back()
+    public void A_snapshot_of_an_empty_state_round_trips()
     {
         var group = new TestGroup(Limits);
         GroupState restored = Decode(Encode(group.State.Snapshot(), 64), 64);
@@ -275,7 +275,7 @@ public sealed class SnapshotTests
         var batch = new CommandBatchWriter();
         for (int i = 0; i < entries; i++)
         {
-            // Sequence numbers move on with the log, with retries, gaps and late acknowledgements.
+            // Sequence numbers roughly follow the log index, and include retries, gaps and late acknowledgements.
             int wanted = (int)group.State.LastApplied.Index.Value;
             batch.Reset();
             if (random.Next(50) == 0) batch.AddUnsessioned(Operation.OpenSession(random.Next(1, 100_000)));

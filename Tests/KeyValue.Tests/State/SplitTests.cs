@@ -163,7 +163,7 @@ public sealed class SplitTests
     }
 
     [Fact]
-    public void A_split_beside_other_commands_is_malformed()
+    public void A_split_that_shares_a_batch_with_other_commands_is_malformed()
     {
         TestGroup group = Filled(TestGroup.DescriptorOf("b", "m"));
         var batch = new CommandBatchWriter();
@@ -225,7 +225,7 @@ public sealed class SplitTests
         var at = new LogEntry(new Term(1), group.State.LastApplied.Index.Next(), EntryKind.Command, entry);
         long before = GC.GetAllocatedBytesForCurrentThread();
         GroupStateSnapshot? child = group.State.Apply(at, answers);
-        // Two nodes for each level of the tree, of which there are at most five.
+        // A split may allocate two tree nodes per level, and the tree has at most five levels.
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 1, 10 * (MapNode.NodeBytes + 1000));
         Assert.Equal(keys + 1, group.State.KeyCount + GroupState.From(child!, default).KeyCount);
     }

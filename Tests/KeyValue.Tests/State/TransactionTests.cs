@@ -48,7 +48,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void Conditions_alone_take_no_version()
+    public void A_transaction_without_writes_does_not_use_up_a_version()
     {
         Assert.Equal(new FoundVersion(3), Transact(t => t.RequireVersion("a", 2)).Version);
         Assert.Equal(new FoundVersion(4), Transact(t => t.Delete("none")).Version);

@@ -57,7 +57,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void Before_its_level_rises_a_group_counts_nothing_and_its_snapshots_are_those_of_older_programs()
+    public void Until_its_feature_level_rises_a_group_assigns_no_versions_and_writes_the_old_snapshot_format()
     {
         var group = new TestGroup();
         var client = new TestClient(group);

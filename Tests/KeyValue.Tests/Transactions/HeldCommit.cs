@@ -31,7 +31,7 @@ internal sealed class HeldCommit
 
     public StoreCluster Cluster { get; }
 
-    /// <summary>A client that is not held.</summary>
+    /// <summary>A second client, whose requests are never held back.</summary>
     public KvClient Other { get; }
 
     public GroupState StateOf(GroupId group) => Cluster.ReplicaOn(Cluster.Leader(group), group).State;

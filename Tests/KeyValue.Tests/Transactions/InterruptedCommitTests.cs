@@ -8,7 +8,8 @@ using static Orleans.Raft.KeyValue.Tests.Transactions.HeldCommit;
 namespace Orleans.Raft.KeyValue.Tests.Transactions;
 
 /// <summary>
-/// Tests events between two steps of a commit. The internal methods are also used to detect deliberate bugs.
+/// Tests crashes, splits, merges and competing calls between two steps of a commit that spans several groups. The tests
+/// of deliberate bugs also run the internal methods.
 /// </summary>
 public sealed class InterruptedCommitTests
 {
@@ -79,7 +80,7 @@ public sealed class InterruptedCommitTests
     }
 
     [Fact]
-    public void A_finish_reaches_keys_that_were_split_off() => FinishAfterSplit(default);
+    public void The_final_step_of_a_commit_reaches_keys_that_were_split_off() => FinishAfterSplit(default);
 
     internal static void FinishAfterSplit(FaultPoints faults)
     {
@@ -104,7 +105,7 @@ public sealed class InterruptedCommitTests
     }
 
     [Fact]
-    public void A_watcher_is_told_a_prepared_write_once_with_the_version_that_its_writer_got() => FinishTwice(default);
+    public void A_watcher_sees_a_prepared_write_once_with_the_version_returned_to_the_writer() => FinishTwice(default);
 
     internal static void FinishTwice(FaultPoints faults)
     {
@@ -121,7 +122,7 @@ public sealed class InterruptedCommitTests
     }
 
     [Fact]
-    public void A_write_waits_for_a_condition_on_its_key() => WriteToLockedKey(default);
+    public void A_write_waits_while_a_transaction_condition_locks_its_key() => WriteToLockedKey(default);
 
     internal static void WriteToLockedKey(FaultPoints faults)
     {
@@ -130,7 +131,7 @@ public sealed class InterruptedCommitTests
         Running<bool> write = held.Cluster.Begin(() => held.Other.PutAsync("z", "2"));
         held.Cluster.RunFor(Seconds(1));
         Assert.False(write.HasEnded, "z changed while it was locked");
-        // Neither reads of that key nor the client's other writes wait.
+        // The blocked write delays neither reads of z nor the same client's writes to other keys.
         held.Cluster.Put(held.Other, "m", "3");
         held.RequireRows("0 3 0");
         Assert.True(held.Release().Committed);
@@ -148,7 +149,7 @@ public sealed class InterruptedCommitTests
         held.StopBefore(OperationKind.Decide, t => t.RequireValue("m", "lease").Put("A", "1"));
         held.Cluster.RunFor(Seconds(3));
         Assert.True(held.Cluster.Get(held.Other, "m", Consistency.Stale) == "lease", "m changed while it was locked");
-        // A read of the overdue row waits, and holds up no other read.
+        // Row m is past its time to live but still locked. A read of m waits, without delaying reads of other keys.
         Running<VersionedValue?> read = held.Cluster.Begin(() => held.Other.ReadAsync("m"));
         Assert.Null(held.Cluster.Get(held.Other, "z"));
         Assert.False(read.HasEnded);

@@ -7,7 +7,7 @@ public sealed class KeyLocksTests
     private readonly KeyLocks _locks = new();
 
     [Fact]
-    public void A_scan_stops_at_the_first_written_key_while_locks_come_and_go()
+    public void A_scan_stops_at_the_first_write_locked_key_as_locks_are_taken_and_released()
     {
         _locks.Take(new TransactionContent { Conditions = { new TransactionCondition(Bytes.Of("a"), 0) } });
         _locks.Take(Writing("m"));

@@ -82,7 +82,7 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void Work_that_throws_runs_again_only_if_its_reads_were_inconsistent()
+    public void A_transaction_callback_that_throws_is_retried_only_if_its_reads_were_inconsistent()
     {
         int runs = 0;
         InvalidOperationException thrown = Assert.Throws<InvalidOperationException>(() => _cluster.Run(() =>
@@ -98,7 +98,7 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void Ten_thousand_keys_commit_with_the_versions_that_reads_find()
+    public void A_commit_of_ten_thousand_keys_returns_the_same_versions_as_later_reads()
     {
         _cluster.Put(_client, _keys[1], "this group counts ahead");
         StoreTransaction large = _client.Transaction();

@@ -103,7 +103,7 @@ public class PeerLinkTests
     }
 
     [Fact]
-    public void Messages_of_turns_that_wait_together_share_a_frame()
+    public void Messages_from_replica_turns_that_are_queued_together_share_a_frame()
     {
         FormationNode[] nodes = [new(new NodeName("node-1"), Header.From), new(new NodeName("node-2"), Header.To)];
         var links = new PeerLinks(Header.Cluster, nodes[0], _network, new NodeDirectory(nodes), NullLogger.Instance);

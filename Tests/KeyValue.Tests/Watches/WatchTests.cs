@@ -85,7 +85,7 @@ public sealed class WatchTests
     [Fact]
     public void A_watcher_follows_splits_and_merges() => FollowSplitsAndMerges(default);
 
-    /// <summary>Throws on a violation, so that it can also find deliberate bugs.</summary>
+    /// <summary>Throws if a check fails. The tests of deliberate bugs also run this scenario.</summary>
     internal static void FollowSplitsAndMerges(FaultPoints faults)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Faults = faults });
@@ -185,7 +185,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_watcher_that_comes_back_too_late_begins_anew()
+    public void A_watch_starts_over_if_its_resume_token_is_too_old()
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();
@@ -288,7 +288,7 @@ public sealed class WatchTests
         }
     }
 
-    /// <summary>One writer for each key, which counts up.</summary>
+    /// <summary>Runs one writer per key. Each writer stores increasing numbers in its key.</summary>
     private sealed class Writers
     {
         private readonly StoreCluster _cluster;

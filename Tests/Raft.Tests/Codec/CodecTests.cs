@@ -137,7 +137,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void Claimed_count_and_length_beyond_the_input_reserve_nothing()
+    public void A_count_or_length_that_exceeds_the_input_allocates_no_buffer()
     {
         // AppendEntries with a count of 2^62, and with a payload length of 2^62.
         byte[] huge = [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x40];
@@ -238,7 +238,7 @@ public sealed class CodecTests
         var address = new MessageAddress(new GroupId(1), R(1), R(2));
         Write(8 << 20);
         Assert.InRange(writer.CapacityBytes, 8 << 20, 17 << 20);
-        // The buffer stays if a large frame comes before enough small ones have been written.
+        // The writer keeps its large buffer as long as one in every FramesUntilShrunk frames is large.
         byte[] kept = Buffer();
         for (int i = 0; i < 5 * FrameWriter.FramesUntilShrunk; i++)
             Write(i % FrameWriter.FramesUntilShrunk == 0 ? 5 << 20 : 10);

@@ -257,7 +257,7 @@ public sealed class VotingTests
     }
 
     [Fact]
-    public void Strangers_and_nonsense_are_refused_and_counted()
+    public void Messages_with_an_invalid_sender_or_content_are_refused_and_counted()
     {
         Lone lone = new Lone().BecomeLeader();
         (ulong From, RaftMessage Message)[] refused =

@@ -17,7 +17,9 @@ internal sealed class Checker
 
     public Func<IEnumerable<Replica>> All { get; set; } = () => [];
 
-    /// <summary>False when only one of the replicas is real.</summary>
+    /// <summary>
+    /// Whether to run the checks that involve a majority. False if the test simulates all replicas but one.
+    /// </summary>
     public bool ChecksMajorities { get; set; }
 
     public int Elections => _leaders.Count;

@@ -261,7 +261,8 @@ internal sealed class Cluster
         return replica;
     }
 
-    // A new replica needs a snapshot however short the log is. If there is none yet, the core asks again.
+    // A new replica needs a snapshot however short the log is. If the leader has no snapshot yet, report the transfer
+    // as ended, so that the core requests it again later.
     private void SendSnapshot(Replica leader, ReplicaId follower)
     {
         if (leader.Disk.Snapshot == EntryId.Zero && leader.Writes.Count == 0) leader.TakeSnapshot();

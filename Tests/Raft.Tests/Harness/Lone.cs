@@ -79,7 +79,7 @@ internal sealed class Lone
         return outcome;
     }
 
-    /// <summary>Campaigns by timeout, up to asking for pre-votes.</summary>
+    /// <summary>Lets the election timeout expire, so that the replica asks for pre-votes.</summary>
     public Lone BecomePreCandidate()
     {
         Tick(2 * Make.ElectionTimeout);

@@ -28,7 +28,7 @@ internal sealed class Replica
 
     public bool IsUp { get; private set; } = true;
 
-    /// <summary>Whether writes complete as soon as they are handed out.</summary>
+    /// <summary>Whether disk writes complete as soon as the node requests them.</summary>
     public bool PersistsAtOnce { get; set; } = true;
 
     /// <summary>Whether the host confirms its own read rounds at once.</summary>
@@ -36,7 +36,7 @@ internal sealed class Replica
 
     public bool AppliesAtOnce { get; set; } = true;
 
-    /// <summary>Writes handed out and not complete.</summary>
+    /// <summary>The disk writes that the node has requested and that have not completed yet.</summary>
     public IReadOnlyCollection<PersistRequest> Writes => _writes;
 
     public List<OutboundMessage> Sent { get; } = [];

@@ -16,7 +16,7 @@ internal sealed class SlowNetwork(Cluster cluster, ulong seed)
 
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Two of three replies take 200 ms to 2.2 s.</summary>
+    /// <summary>Whether two out of three replies are delayed by 200 ms to 2.2 s.</summary>
     public bool DelaysRepliesLong { get; set; }
 
     public int Lost { get; private set; }

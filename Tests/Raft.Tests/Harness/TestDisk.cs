@@ -21,7 +21,7 @@ internal sealed class TestDisk
 
     public LogIndex LastIndex => Snapshot.Index + (ulong)_entries.Count;
 
-    /// <summary>Payload bytes of the entries it keeps.</summary>
+    /// <summary>The total payload size of the log entries on this disk.</summary>
     public int LogBytes => _entries.Sum(entry => entry.Payload.Length);
 
     public static TestDisk With(ulong term, ReplicaId votedFor, ulong commit, params ulong[] terms)

@@ -169,7 +169,7 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
-    public void A_joint_configuration_that_was_not_committed_is_finished_or_undone_with_its_leader()
+    public void After_a_leader_crash_an_uncommitted_joint_configuration_is_completed_or_undone()
     {
         foreach (bool reached in new[] { true, false })
         {
@@ -271,7 +271,8 @@ public sealed class JointConsensusTests
         cluster.Commit("y");
     }
 
-    // r1 leads; the joint configuration is committed and cannot be left.
+    // Returns a cluster led by r1. The followers stay in the committed joint configuration, because every message that
+    // carries the final configuration is lost.
     private static Cluster Joint()
     {
         Cluster cluster = Changes.WithTwoLearners();

@@ -119,7 +119,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void The_bound_of_uncommitted_bytes_makes_a_change_busy()
+    public void A_membership_change_is_answered_Busy_at_the_limit_of_uncommitted_bytes()
     {
         var cluster = new Cluster(3, change: options => options with { MaxUncommittedBytes = 10 });
         cluster.Elect(1);

@@ -70,7 +70,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void One_completion_stands_for_all_writes_before_it()
+    public void Completing_a_write_also_completes_all_earlier_writes()
     {
         Lone lone = SlowLeader();
         for (int i = 0; i < 3; i++) lone.Propose("x");
@@ -171,7 +171,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Acknowledgement_of_known_entries_waits_for_the_term()
+    public void Known_entries_are_acknowledged_only_once_the_new_term_is_durable()
     {
         var lone = new Lone(disk: TestDisk.With(1, ReplicaId.None, 0, 1));
         lone.Replica.PersistsAtOnce = false;
@@ -180,7 +180,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Heartbeat_answer_and_rejection_wait_for_the_term()
+    public void Heartbeat_replies_and_rejections_are_sent_only_once_the_new_term_is_durable()
     {
         Lone lone = SlowFollower();
         Assert.Empty(lone.Step(2, new Heartbeat(T(3), I(0), 7)));
@@ -259,7 +259,7 @@ public sealed class AsynchronousPersistenceTests
         lone.Step(2, Append(1, EntryId.Zero, 1, 1, 1, 1));
         lone.Step(2, new InstallSnapshot(T(1), Id(1, 9), Simple(3)));
         Assert.Equal(I(0), lone.Node.DurableIndex);
-        // Only the committed part of the old log still counts.
+        // The snapshot replaces the old log, so the first write raises the durable index only to the committed i1.
         Assert.Equal([new AppendEntriesReply(T(1), I(1))], lone.PersistOne());
         Assert.Equal(I(1), lone.Node.DurableIndex);
         Assert.Equal([new AppendEntriesReply(T(1), I(9))], lone.PersistOne());
@@ -274,7 +274,8 @@ public sealed class AsynchronousPersistenceTests
         PersistRequest write = Assert.Single(lone.Replica.Writes);
         Assert.Equal(I(2), write.HardState!.Value.Commit);
 
-        // Entries are committed before they are handed to the disk. The first write must not include their commit.
+        // A snapshot up to i5 and the committed entries i6 and i7 arrive together. The first write holds only the
+        // snapshot, so its commit index must not exceed i5.
         RaftNode node = new(Options(1),
             Fresh(3) with { HardState = new HardState(T(1), ReplicaId.None, I(0)), Entries = Entries(0, 1) },
             TimeSpan.Zero);
@@ -362,7 +363,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Wrong_options_are_all_named()
+    public void Validation_reports_every_invalid_option()
     {
         RaftOptions options = Options(1) with { MaxAppendBytes = 0, Id = R(0) };
         string message =

@@ -7,9 +7,9 @@ public sealed class AllocationTests
     [Theory]
     [InlineData(64)]
     [InlineData(256)]
-    public void Replication_allocates_no_more_per_entry_than_its_place_in_each_log(int batch)
+    public void Replication_allocates_little_more_per_entry_than_one_LogEntry_in_each_log(int batch)
     {
-        // Three logs hold each entry once; the rest is per message and per write, not per entry.
+        // Each of the three logs stores one LogEntry per entry. All other allocations are per message or per write.
         const int Logs = 3;
         CoreThroughputResult result = CoreThroughput.Measure(entries: 50_000, batch, payloadBytes: 256);
         int place = System.Runtime.CompilerServices.Unsafe.SizeOf<LogEntry>();

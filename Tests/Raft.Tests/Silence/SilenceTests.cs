@@ -93,7 +93,7 @@ public sealed class SilenceTests
         lone.Step(2, Append(1, EntryId.Zero, 1, 1, 1));
         lone.Step(2, new FallSilent(T(1), Id(1, 2), 3));
         Assert.Equal(I(2), lone.Node.CommitIndex);
-        // By now it has applied the entries that the first offer committed.
+        // The first FallSilent committed i2. The follower has now applied that entry, so it accepts the second.
         Assert.Equal([new FallenSilent(T(1), 4)], lone.Step(2, new FallSilent(T(1), Id(1, 2), 4)));
         Assert.True(lone.Node.IsSilent);
         Assert.Empty(lone.Tick(20 * ElectionTimeout));
@@ -181,7 +181,7 @@ public sealed class SilenceTests
     }
 
     [Fact]
-    public void A_follower_that_was_asked_something_waits_an_election_timeout_for_its_leader()
+    public void A_woken_follower_waits_an_election_timeout_before_it_campaigns()
     {
         Lone lone = SilentFollower();
         lone.Wait(20 * ElectionTimeout);
@@ -274,7 +274,7 @@ public sealed class SilenceTests
     }
 
     [Fact]
-    public void A_change_of_members_is_not_ready_before_a_quorum_answered_the_leader_that_woke()
+    public void A_woken_leader_accepts_no_membership_change_until_a_quorum_has_answered()
     {
         Cluster cluster = new Cluster(3).Elect(1).FallSilent();
         cluster.Run(20);
@@ -318,7 +318,7 @@ public sealed class SilenceTests
         return lone;
     }
 
-    // The round of the offer that the next heartbeat brings; 0 if there is none.
+    // Advances to the next heartbeat. Returns the round in which the leader offers silence, or 0 if it makes no offer.
     private static ulong Offer(Lone lone) => lone.Tick(HeartbeatInterval).OfType<FallSilent>()
         .Select(offer => offer.Round).DefaultIfEmpty().Max();
 

@@ -57,7 +57,7 @@ public sealed class HostilePeerTests
         _ => new MembershipChange { Remove = [R(1 + random.NextBelow(9))] },
     };
 
-    // Small numbers near the replica's own, so that most messages reach the inner code.
+    // Creates a message whose terms and indexes are close to the replica's own, so that most messages pass validation.
     private static RaftMessage Message(ref SplitMix64 random, RaftNode node)
     {
         Term term = new(node.Term.Value + (random.NextBelow(8) == 0 ? random.NextBelow(3) : 0));

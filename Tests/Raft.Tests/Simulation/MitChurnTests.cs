@@ -11,7 +11,10 @@ public sealed class MitChurnTests
     [Trait("Raft", "Figure 8")]
     public void Figure_8_leaders_crash_at_random_right_after_they_proposed(ulong seed) => CrashLeaders(seed, default);
 
-    /// <summary>Such runs find a leader that commits an entry of an older term because a majority has it.</summary>
+    /// <summary>
+    /// The random crashes must expose a deliberate bug: a leader that commits an entry of an older term merely because
+    /// a majority has stored it.
+    /// </summary>
     [Fact]
     [Trait("Raft", "Figure 8")]
     public void Figure_8_finds_an_older_terms_entry_that_was_committed_by_counting()

@@ -15,7 +15,7 @@ public sealed class MitLabTests
     }
 
     [Fact]
-    public void Re_election_after_failure_none_without_quorum_and_one_again_after()
+    public void A_failed_leader_is_replaced_only_while_a_quorum_is_connected()
     {
         var cluster = new Cluster(3);
         ulong first = cluster.ElectAny().Id.Value;
@@ -125,7 +125,7 @@ public sealed class MitLabTests
     }
 
     [Fact]
-    public void No_agreement_without_a_majority_and_the_orphan_is_replaced()
+    public void Nothing_commits_without_a_majority_and_the_uncommitted_entry_is_replaced()
     {
         var cluster = new Cluster(5);
         ulong leader = cluster.ElectAny().Id.Value;

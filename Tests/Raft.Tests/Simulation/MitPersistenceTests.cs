@@ -4,7 +4,7 @@ namespace Orleans.Raft.Core.Tests;
 public sealed class MitPersistenceTests
 {
     [Fact]
-    public void Persistence_survives_restarts_of_all_of_one_and_of_the_leader()
+    public void State_survives_restarting_all_replicas_or_one_replica_or_the_leader()
     {
         var cluster = new Cluster(3);
         cluster.ElectAny();

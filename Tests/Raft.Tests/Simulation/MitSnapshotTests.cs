@@ -73,7 +73,7 @@ public sealed class MitSnapshotTests
         for (int round = 0; round < Rounds; round++)
         {
             ulong leader = cluster.ElectAny().Id.Value;
-            // In every third round the leader is that replica.
+            // In every third round, the replica that misses the entries is the leader.
             ulong missing = ((leader + (ulong)(round % 3)) % 3) + 1;
             if (victim is Victim.Disconnected) cluster.Isolate(missing);
             if (victim is Victim.Crashed) cluster.Crash(missing);
@@ -122,7 +122,7 @@ public sealed class MitSnapshotTests
         for (int i = 0; i < 3; i++)
         {
             cluster.Run(2);
-            // The driver must notice a lost snapshot.
+            // A snapshot may have been lost. The core relies on its host to report that the transfer has ended.
             foreach (Replica replica in cluster.Replicas)
             {
                 foreach (Replica other in cluster.Replicas)

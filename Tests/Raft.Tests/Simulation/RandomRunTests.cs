@@ -5,7 +5,9 @@ namespace Orleans.Raft.Core.Tests;
 [Trait("Raft", "Figure 3")]
 public sealed class RandomRunTests
 {
-    /// <summary>A run that is not thorough takes every third seed of the first test.</summary>
+    /// <summary>
+    /// The step between seeds in the first test below: every seed with <c>--thorough</c>, otherwise every third.
+    /// </summary>
     private static readonly int Stride = Effort.Of(3, thorough: 1);
 
     [Theory]

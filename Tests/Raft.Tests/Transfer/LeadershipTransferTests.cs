@@ -86,7 +86,7 @@ public sealed class LeadershipTransferTests
     }
 
     [Fact]
-    public void Lost_order_to_campaign_is_repeated()
+    public void A_lost_TimeoutNow_is_sent_again()
     {
         Cluster cluster = Started();
         int lost = 0;
@@ -153,7 +153,7 @@ public sealed class LeadershipTransferTests
     }
 
     [Fact]
-    public void Late_order_to_campaign_cannot_unseat_a_later_leader_of_the_next_term()
+    public void A_late_TimeoutNow_cannot_unseat_the_leader_of_the_next_term()
     {
         Cluster cluster = Started();
         Term old = cluster[1].Node.Term;
