@@ -98,7 +98,7 @@ public sealed class MergeControlTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Merges_under_load_lose_nothing_while_the_controller_moves(ulong seed) => RunLoad(seed, (cluster, random) =>
+    public void Merges_under_load_survive_changes_of_controller(ulong seed) => RunLoad(seed, (cluster, random) =>
     {
         if (cluster.LeaderOf(GroupId.Meta) is not { } leader) return;
         NodeName next = cluster.Names.First(n => n != leader && cluster.Nodes[n].Find(GroupId.Meta) is not null);
