@@ -6,7 +6,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulation.Tests;
 
-/// <summary>Badly timed faults that the simulator must not blame on the store.</summary>
+/// <summary>Tests that faults with unlucky timing do not make the simulator report false violations.</summary>
 public class FaultTests
 {
     private const int Nodes = 5;
@@ -58,7 +58,9 @@ public class FaultTests
         }
     }
 
-    /// <summary>The removal comes before anybody has seen that the node is back.</summary>
+    /// <summary>
+    /// A node is repaired after losing its disk, and is removed before the simulator notices that it has rejoined.
+    /// </summary>
     [Fact]
     public void A_repair_ends_when_its_node_is_removed_as_soon_as_it_is_back()
     {
@@ -83,7 +85,7 @@ public class FaultTests
     [Fact]
     public void A_node_that_was_replaced_does_not_get_a_copy_of_its_former_disk()
     {
-        // Equal seeds hit the same node.
+        // Both faults have the same seed, so they hit the same node.
         FaultStage stage = Begin(
             new Fault(1, FaultKind.OldCopy, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), Seed: 2),
             new Fault(2, FaultKind.LostDisk, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(0.5), Seed: 2));
@@ -114,7 +116,10 @@ public class FaultTests
         stage.RunUntil(() => stage.Faults.HasEnded, 10, "all openings have ended");
     }
 
-    /// <summary>A replica may take a snapshot as soon as it is open.</summary>
+    /// <summary>
+    /// A replica may take a snapshot as soon as it is open, so its disk can fail before the invariant checker first
+    /// inspects it.
+    /// </summary>
     [Fact]
     public void A_replica_whose_disk_fails_before_its_first_check_is_not_a_violation()
     {

@@ -7,8 +7,9 @@ namespace Orleans.Raft.Simulation.Tests;
 /// <summary>Tests that the seed determines the whole run.</summary>
 public class ReplayTests
 {
-    /// <summary>One seed uses disks, the other databases: see
-    /// <see cref="A_seed_gives_the_same_run_whether_its_storage_is_drawn_or_named"/>.</summary>
+    /// <summary>
+    /// Covers both kinds of storage: seed 7 selects simulated disks, and seed 8 selects simulated databases.
+    /// </summary>
     [Fact]
     public void A_seed_gives_the_same_trace_in_two_processes()
     {
@@ -31,11 +32,14 @@ public class ReplayTests
             Simulator.Simulation.Run(options with { Seed = 8 }).TraceHash);
     }
 
-    /// <summary>A seed that finds a bug on disks must also find it when disks are asked for.</summary>
+    /// <summary>
+    /// By default the seed selects the kind of storage. Specifying that same kind explicitly must not change the run,
+    /// or a failure could not be reproduced.
+    /// </summary>
     [Theory]
     [InlineData(7, SimulatedStorage.Disks)]
     [InlineData(8, SimulatedStorage.Databases)]
-    public void A_seed_gives_the_same_run_whether_its_storage_is_drawn_or_named(ulong seed, SimulatedStorage drawn)
+    public void A_seed_gives_the_same_run_with_random_or_explicit_storage(ulong seed, SimulatedStorage drawn)
     {
         var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(5) };
         Assert.Equal(drawn, options.StorageUsed);

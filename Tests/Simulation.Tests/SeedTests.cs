@@ -36,7 +36,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_with_seven_nodes_and_groups(ulong seed) =>
         SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 7, Groups = 7 }, output);
 
-    /// <summary>Every replica of the group is hit by every fault.</summary>
+    /// <summary>Every node hosts a replica of the only group, so a fault on any node affects that group.</summary>
     [Theory]
     [InlineData(201)]
     [InlineData(202)]

@@ -29,7 +29,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_same_number_gives_the_same_input()
+    public void The_same_input_number_generates_the_same_input()
     {
         foreach (FuzzTarget target in Targets.All)
         {

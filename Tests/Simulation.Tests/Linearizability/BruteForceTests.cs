@@ -18,7 +18,7 @@ public class BruteForceTests
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(4, true)]
-    public void Small_histories_are_judged_as_by_trying_all_orders(int lot, bool uniqueValues)
+    public void The_checker_agrees_with_brute_force_on_small_histories(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
         for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 1_200 * Scale; seed++)
@@ -38,7 +38,7 @@ public class BruteForceTests
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]
-    public void Longer_histories_are_judged_as_by_a_search_without_reductions(int lot, bool uniqueValues)
+    public void The_checker_agrees_with_an_unoptimized_search_on_longer_histories(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
         for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 300 * Scale; seed++)

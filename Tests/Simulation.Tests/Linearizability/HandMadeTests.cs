@@ -87,11 +87,11 @@ public class HandMadeTests
         _script.Lose(Append("1")).Read("1").Read("11").IsBad(2);
 
     [Fact]
-    public void Each_unknown_delete_removes_once() =>
+    public void A_delete_with_an_unknown_outcome_takes_effect_at_most_once() =>
         _script.Lose(Delete()).Do(Put("1")).Read(null).Do(Put("2")).Read(null).IsBad(4);
 
     [Fact]
-    public void Two_unknown_deletes_remove_twice() =>
+    public void Two_deletes_with_unknown_outcomes_may_both_take_effect() =>
         _script.Lose(Delete()).Lose(Delete()).Do(Put("1")).Read(null).Do(Put("2")).Read(null).IsGood();
 
     [Fact]
@@ -106,7 +106,7 @@ public class HandMadeTests
     /// value before the append.
     /// </summary>
     [Fact]
-    public void An_unknown_delete_may_hide_an_unseen_write_before_the_same_value()
+    public void A_delete_with_an_unknown_outcome_may_remove_a_value_that_no_read_saw()
     {
         int put = _script.Begin(Put("unseen"));
         _script.Lose(Delete());
@@ -117,7 +117,7 @@ public class HandMadeTests
     /// <summary>A minimized history of real processes. The put of "unseen" may take effect before the unknown put of
     /// "1", which both scans show.</summary>
     [Fact]
-    public void An_unknown_put_that_scans_show_may_follow_a_put_that_no_answer_shows()
+    public void A_put_with_an_unknown_outcome_seen_by_scans_may_follow_a_put_that_was_never_read()
     {
         _script.Lose(Put("3", "d"));
         int scan = _script.Begin(Scan(3, true));

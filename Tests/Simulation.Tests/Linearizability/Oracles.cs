@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Linearizability.Tests;
 
-/// <summary>Naive references for the checker.</summary>
+/// <summary>Naive reference implementations against which the linearizability checker is tested.</summary>
 internal static class Oracles
 {
     /// <summary>Tries all orders.</summary>
@@ -20,7 +20,7 @@ internal static class Oracles
         foreach (PartVerdict part in result.Parts) Verify(part.Order);
         int answered = result.Parts.Sum(part =>
             part.Order.Count(entry => entry.Outcome == OperationOutcome.Answered));
-        // A scan that covers no key and found no row belongs to no part.
+        // The checker partitions the history by key. An empty scan that covers none of the keys is in no partition.
         Assert.Equal(entries.Count(entry => entry.Outcome == OperationOutcome.Answered
             && !(entry.Answer!.Rows is { Count: 0 } && !result.Parts.Any(part => part.Order.Contains(entry)))),
             answered);

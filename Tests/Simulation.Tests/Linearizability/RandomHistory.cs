@@ -40,7 +40,7 @@ internal sealed class RandomHistory
         return maker._history.Entries();
     }
 
-    /// <summary>The same history with one thing changed that may make it wrong.</summary>
+    /// <summary>Returns the history with one random change, which may make it non-linearizable.</summary>
     public static IReadOnlyList<HistoryEntry> Mutate(IReadOnlyList<HistoryEntry> entries, int seed)
     {
         var random = new Random(seed);

@@ -48,7 +48,8 @@ public sealed class RowCheckerTests
     [InlineData("w2a start c3", 0, "row expired early")]
     [InlineData("w2a . . . . r2a", 0, "row served late")]
     [InlineData("w2a . . . . r2a", 1, null)]
-    public void A_three_second_row_must_expire_in_the_fourth_second(string script, int lostSeconds, string? expected)
+    public void A_row_with_a_time_to_live_of_three_seconds_must_expire_in_the_fourth(
+        string script, int lostSeconds, string? expected)
     {
         (List<RowObservation> calls, List<WatchPeriod> periods) = Parse(script);
         var checker = new DeadlineChecker { LostTime = (_, _, _) => TimeSpan.FromSeconds(lostSeconds) };

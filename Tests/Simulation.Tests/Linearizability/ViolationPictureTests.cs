@@ -8,7 +8,7 @@ public class ViolationPictureTests
     private static readonly XNamespace Svg = "http://www.w3.org/2000/svg";
 
     [Fact]
-    public void A_picture_shows_the_order_the_misfit_and_what_is_unknown()
+    public void A_picture_shows_the_order_the_violating_operation_and_unknown_outcomes()
     {
         var script = new HistoryScript();
         script.Do(Put("<1>&\u0001")).Lose(Append("\"2\"")).Do(Put("3")).Read("<1>&\u0001");

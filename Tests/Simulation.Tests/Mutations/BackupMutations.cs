@@ -7,10 +7,10 @@ namespace Orleans.Raft.Mutations;
 public sealed class BackupMutations
 {
     [Fact]
-    public void An_image_pinned_after_later_writes_is_found() => Mutation.IsFound(
+    public void Detects_a_backup_image_captured_after_writes_have_resumed() => Mutation.IsFound(
         FaultPoint.ImagePinnedAfterWrites, "the image has", ImageTests.PinLate);
 
     [Fact]
-    public void A_backup_without_committed_prepared_writes_is_found() => Mutation.IsFound(
+    public void Detects_a_backup_that_omits_prepared_writes_of_a_committed_transaction() => Mutation.IsFound(
         FaultPoint.BackupDropsPreparedWrites, "the image has", ImageTests.TakeAfterDecision);
 }

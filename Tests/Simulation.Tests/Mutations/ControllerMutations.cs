@@ -6,13 +6,13 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in what the controller believes and orders.</summary>
+/// <summary>Deliberate bugs in the controller's view of the cluster and in the orders that it sends.</summary>
 public sealed class ControllerMutations
 {
     private static readonly NodeName[] s_nodes = [new("node-1"), new("node-2"), new("node-3")];
 
     [Fact]
-    public void A_stale_descriptor_that_is_accepted_is_found() => Mutation.IsFound(
+    public void Detects_a_controller_that_accepts_a_stale_group_descriptor() => Mutation.IsFound(
         FaultPoint.StaleDescriptorAccepted, "the map went back", faults =>
     {
         var registry = new MetaRegistry(new Term(1), new MetaState(), new PlacementOptions(), default, faults: faults);
@@ -25,7 +25,7 @@ public sealed class ControllerMutations
         GroupDescriptor upper = before with { Group = new GroupId(2), Start = "m"u8.ToArray(), RangeVersion = 2 };
         Tell(s_nodes[0], 1, lower);
         Tell(s_nodes[0], 2, upper);
-        // A former leader that has not applied the split.
+        // A former leader that has not applied the split reports the old descriptor.
         Tell(s_nodes[1], 1, before);
         Assert.True(registry.Groups[before.Group].Descriptor == lower && registry.StaleReports == 1,
             $"the map went back to {registry.Groups[before.Group].Descriptor}");
@@ -35,7 +35,7 @@ public sealed class ControllerMutations
     });
 
     [Fact]
-    public void A_level_that_rises_without_an_old_node_is_found() => Mutation.IsFound(
+    public void Detects_a_feature_level_raised_before_every_node_supports_it() => Mutation.IsFound(
         FaultPoint.LevelRisesTooEarly, "node-3 would not know what is logged", faults =>
     {
         var registry = new MetaRegistry(new Term(1), new MetaState(), new PlacementOptions(), default, faults: faults);
@@ -55,7 +55,7 @@ public sealed class ControllerMutations
     });
 
     [Fact]
-    public void A_controller_that_was_replaced_and_answers_is_found() => Mutation.IsFound(
+    public void Detects_a_deposed_controller_that_still_answers() => Mutation.IsFound(
         FaultPoint.ReplacedControllerAnswers, "is cut off, and says who is there", faults =>
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
@@ -72,7 +72,7 @@ public sealed class ControllerMutations
     });
 
     [Fact]
-    public void A_replaced_node_that_is_refused_for_ever_is_found() => Mutation.IsFound(
+    public void Detects_a_replaced_node_that_is_refused_for_ever() => Mutation.IsFound(
         FaultPoint.ReplacedNodeRefused, "it still does not hold that node-3 is back", faults =>
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
@@ -92,7 +92,7 @@ public sealed class ControllerMutations
     });
 
     [Fact]
-    public void A_source_that_goes_on_before_the_target_has_given_the_merge_up_is_found() => Mutation.IsFound(
+    public void Detects_a_merge_source_that_resumes_before_the_target_abandons_the_merge() => Mutation.IsFound(
         FaultPoint.ThawWithoutAbandon, "the target took what the source goes on with", faults =>
     {
         for (int seed = 0; seed < 60; seed++) MergeProcessTests.Trouble(seed, loss: 0.4, faults);

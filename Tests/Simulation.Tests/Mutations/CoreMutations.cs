@@ -8,7 +8,7 @@ namespace Orleans.Raft.Mutations;
 public sealed class CoreMutations
 {
     [Fact]
-    public void A_followers_acknowledgement_before_its_flush_is_found() => Mutation.IsFound(
+    public void Detects_a_followers_acknowledgement_before_its_flush() => Mutation.IsFound(
         FaultPoint.AcknowledgementBeforeFlush, "r1 acknowledges i1; durable is i0", faults =>
     {
         Lone lone = Start(faults);
@@ -19,7 +19,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_leader_that_counts_itself_before_its_flush_is_found() => Mutation.IsFound(
+    public void Detects_a_leader_that_counts_itself_before_its_flush() => Mutation.IsFound(
         FaultPoint.LeaderCountsUnflushed, "durable on 1 of 3", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);
@@ -34,7 +34,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_durable_mark_that_a_truncation_did_not_lower_is_found() => Mutation.IsFound(
+    public void Detects_a_truncation_that_does_not_lower_the_durable_index() => Mutation.IsFound(
         FaultPoint.DurableMarkKeptByTruncation, "r1 takes i3 as durable with t2; the disk has t1", faults =>
     {
         Lone lone = Start(faults, disk: TestDisk.With(1, ReplicaId.None, 0, 1, 1, 1));
@@ -46,7 +46,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_completion_that_counts_for_entries_written_over_is_found() => Mutation.IsFound(
+    public void Detects_a_completed_write_that_marks_overwritten_entries_as_durable() => Mutation.IsFound(
         FaultPoint.OverwrittenWriteCounts, "r1 takes i3 as durable with t2; the disk has t1", faults =>
     {
         Lone lone = Start(faults);
@@ -61,7 +61,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_completion_that_counts_for_later_writes_is_found() => Mutation.IsFound(
+    public void Detects_a_completed_write_that_marks_later_writes_as_durable() => Mutation.IsFound(
         FaultPoint.LaterWriteCounts, "r1 acknowledges i2; durable is i1", faults =>
     {
         Lone lone = Start(faults);
@@ -74,7 +74,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void An_append_after_an_entry_of_another_term_is_found() => Mutation.IsFound(
+    public void Detects_an_append_accepted_without_checking_the_previous_term() => Mutation.IsFound(
         FaultPoint.PreviousTermUnchecked, "log matching: r2 has", faults =>
     {
         Cluster cluster = StartCluster(faults, disk: id => id == 3
@@ -88,7 +88,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_log_truncated_by_a_late_append_is_found() => Mutation.IsFound(FaultPoint.LogTruncatedOnMatch,
+    public void Detects_a_log_truncated_by_a_late_append() => Mutation.IsFound(FaultPoint.LogTruncatedOnMatch,
         "r2 leads t2 with an entry of t2 instead of", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);
@@ -108,7 +108,7 @@ public sealed class CoreMutations
 
     [Fact]
     [Trait("Raft", "Figure 8")]
-    public void An_older_terms_entry_committed_by_counting_is_found() => Mutation.IsFound(
+    public void Detects_an_entry_of_an_older_term_committed_by_counting_replicas() => Mutation.IsFound(
         FaultPoint.CommitByOlderTerm, "r3 leads t5 without i3@t2", faults =>
     {
         var cluster = new Cluster(3, disk: id => id switch
@@ -117,7 +117,8 @@ public sealed class CoreMutations
             2 => TestDisk.With(3, ReplicaId.None, 0),
             _ => TestDisk.With(3, ReplicaId.None, 0, 3),
         }, change: options => options with { MaxAppendBytes = 1, Faults = faults });
-        // r1 leads t4 and copies its entries of t2 to r2, but r2 gets no entry of t4 that it could accept.
+        // r1 becomes the leader of t4 and replicates its old t2 entries to r2. Once r2 has any entry, appends that
+        // carry a t4 entry are dropped, so only the t2 entries reach a majority.
         cluster.Isolate(3);
         cluster.Lose = (_, _, message) => message is AppendEntries { Entries: var entries }
             && cluster[2].Disk.LastIndex > I(0) && entries.ToArray().Any(entry => entry.Term == T(4));
@@ -127,25 +128,26 @@ public sealed class CoreMutations
         cluster.Crash(1);
         cluster.Heal();
         cluster.Lose = (_, _, _) => false;
-        // r3 hears of t4 first, then leads t5 and overwrites them.
+        // r3 learns of t4 from a failed campaign, then wins t5 and overwrites the t2 entries on r2.
         cluster.Campaign(3);
         cluster.Elect(3);
         cluster.Run(1);
     });
 
     [Fact]
-    public void A_follower_that_commits_past_its_match_is_found() => Mutation.IsFound(FaultPoint.CommitPastMatch,
+    public void Detects_a_follower_that_commits_past_its_last_matching_entry() => Mutation.IsFound(
+        FaultPoint.CommitPastMatch,
         "r1 committed i3 of t2; the leader of t3 has t3 there", faults =>
     {
         Lone lone = Start(faults, disk: TestDisk.With(2, ReplicaId.None, 0, 1, 1, 2, 2));
-        // The leader of t3 has committed up to 3, and its first append ends before that.
+        // The leader of t3 has commit index 3, but its first append only reaches index 2.
         lone.Step(2, Append(3, Id(1, 1), 3, 1));
         lone.Step(2, Append(3, Id(1, 2), 3, 3));
         Assert.Equal(I(3), lone.Node.CommitIndex);
     });
 
     [Fact]
-    public void A_match_index_lowered_by_a_late_acknowledgement_is_found() => Mutation.IsFound(
+    public void Detects_a_match_index_lowered_by_a_late_acknowledgement() => Mutation.IsFound(
         FaultPoint.MatchIndexLowered, "the match index fell to i2", faults =>
     {
         Lone lone = Start(faults).BecomeLeader();
@@ -158,7 +160,8 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_read_before_the_no_op_is_found() => Mutation.IsFound(FaultPoint.ReadIndexBeforeNoOp,
+    public void Detects_a_read_served_before_the_leader_has_committed_its_no_op() => Mutation.IsFound(
+        FaultPoint.ReadIndexBeforeNoOp,
         "was committed when the read began", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);
@@ -181,7 +184,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_read_confirmed_by_a_round_from_before_it_is_found() => Mutation.IsFound(
+    public void Detects_a_read_confirmed_by_an_earlier_heartbeat_round() => Mutation.IsFound(
         FaultPoint.ReadUsesEarlierRound, "was committed when the read began", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);
@@ -198,7 +201,8 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void An_answer_from_before_a_restart_is_found() => Mutation.IsFound(FaultPoint.EarlierLifeAnswered,
+    public void Detects_a_follower_that_accepts_a_read_index_requested_before_its_restart() => Mutation.IsFound(
+        FaultPoint.EarlierLifeAnswered,
         "was asked for by an earlier life", faults =>
     {
         Lone lone = Start(faults);
@@ -214,7 +218,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void A_snapshot_over_newer_state_is_found() => Mutation.IsFound(FaultPoint.SnapshotOverNewerState,
+    public void Detects_a_snapshot_that_overwrites_newer_state() => Mutation.IsFound(FaultPoint.SnapshotOverNewerState,
         "r1 went from commit i4 to i2", faults =>
     {
         Lone lone = Start(faults);
@@ -226,7 +230,7 @@ public sealed class CoreMutations
     });
 
     [Fact]
-    public void An_entry_that_is_not_applied_is_found() => Mutation.IsFound(FaultPoint.ApplySkipsEntry,
+    public void Detects_an_entry_that_is_not_applied() => Mutation.IsFound(FaultPoint.ApplySkipsEntry,
         "r3 applied b c", faults =>
     {
         Cluster cluster = StartCluster(faults).Elect(1);

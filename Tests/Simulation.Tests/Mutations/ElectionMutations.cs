@@ -4,11 +4,11 @@ using static Orleans.Raft.Core.Tests.Make;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in voting and in the promises that leases depend on.</summary>
+/// <summary>Deliberate bugs in voting, and in the followers' promise not to vote, on which leases depend.</summary>
 public sealed class ElectionMutations
 {
     [Fact]
-    public void Two_votes_in_one_term_are_found() => Mutation.IsFound(FaultPoint.TwoVotesInOneTerm, "VotedFor = r3",
+    public void Detects_two_votes_in_one_term() => Mutation.IsFound(FaultPoint.TwoVotesInOneTerm, "VotedFor = r3",
         faults =>
     {
         Lone lone = CoreMutations.Start(faults);
@@ -17,7 +17,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_vote_before_it_is_durable_is_found() => Mutation.IsFound(FaultPoint.VoteBeforeDurable,
+    public void Detects_a_vote_sent_before_it_is_durable() => Mutation.IsFound(FaultPoint.VoteBeforeDurable,
         "r1 votes for r2 in t1; durable is", faults =>
     {
         Lone lone = CoreMutations.Start(faults);
@@ -27,7 +27,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_vote_request_before_the_candidates_own_vote_is_durable_is_found() => Mutation.IsFound(
+    public void Detects_a_vote_request_before_the_candidates_own_vote_is_durable() => Mutation.IsFound(
         FaultPoint.VoteRequestBeforeDurable, "r1 asks for votes in t1; durable is", faults =>
     {
         Lone lone = CoreMutations.Start(faults);
@@ -38,7 +38,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_leader_without_a_committed_entry_is_found() => Mutation.IsFound(FaultPoint.UpToDateCheckDropped,
+    public void Detects_a_leader_that_lacks_a_committed_entry() => Mutation.IsFound(FaultPoint.UpToDateCheckDropped,
         "r3 leads t2 with an entry of t2 instead of", faults =>
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1);
@@ -51,7 +51,8 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_vote_while_a_leader_lives_is_found() => Mutation.IsFound(FaultPoint.VoteWhileLeaderLives,
+    public void Detects_a_vote_granted_right_after_hearing_from_a_leader() => Mutation.IsFound(
+        FaultPoint.VoteWhileLeaderLives,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = LeaderWithLease(faults);
@@ -61,7 +62,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_vote_right_after_a_restart_is_found() => Mutation.IsFound(FaultPoint.PromiseForgottenByRestart,
+    public void Detects_a_vote_right_after_a_restart() => Mutation.IsFound(FaultPoint.PromiseForgottenByRestart,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = LeaderWithLease(faults);
@@ -73,7 +74,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_lease_kept_through_a_transfer_is_found() => Mutation.IsFound(FaultPoint.LeaseKeptThroughTransfer,
+    public void Detects_a_lease_kept_through_a_transfer() => Mutation.IsFound(FaultPoint.LeaseKeptThroughTransfer,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = LeaderWithLease(faults);
@@ -86,7 +87,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_lease_kept_through_a_pause_is_found() => Mutation.IsFound(FaultPoint.LeaseKeptThroughPause,
+    public void Detects_a_lease_kept_through_a_pause() => Mutation.IsFound(FaultPoint.LeaseKeptThroughPause,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = LeaderWithLease(faults);
@@ -98,7 +99,8 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_lease_that_runs_from_the_answers_is_found() => Mutation.IsFound(FaultPoint.LeaseFromAnswer,
+    public void Detects_a_lease_that_starts_when_the_heartbeat_replies_arrive() => Mutation.IsFound(
+        FaultPoint.LeaseFromAnswer,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = LeaderWithLease(faults);
@@ -114,7 +116,8 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_lease_that_outlives_silence_is_found() => Mutation.IsFound(FaultPoint.LeaseOutlivesSilence,
+    public void Detects_a_lease_kept_after_an_idle_group_stops_its_heartbeats() => Mutation.IsFound(
+        FaultPoint.LeaseOutlivesSilence,
         "r1 has a lease in t1; t2 has a leader", faults =>
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1).FallSilent();
@@ -127,7 +130,7 @@ public sealed class ElectionMutations
     });
 
     [Fact]
-    public void A_silent_follower_that_never_wakes_is_found() => Mutation.IsFound(FaultPoint.SilentFollowerNeverWakes,
+    public void Detects_a_silent_follower_that_never_wakes() => Mutation.IsFound(FaultPoint.SilentFollowerNeverWakes,
         "nobody leads", faults =>
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1).FallSilent();

@@ -4,7 +4,9 @@ namespace Orleans.Raft.Mutations;
 
 public sealed class FaultPointsTests
 {
-    /// <summary>Otherwise a test might find a different bug than the one it looks for.</summary>
+    /// <summary>
+    /// If one switch enabled several bugs, a test might detect a different bug than the one it targets.
+    /// </summary>
     [Fact]
     public void Switching_on_one_bug_switches_on_no_other()
     {

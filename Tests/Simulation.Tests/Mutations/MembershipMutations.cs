@@ -4,12 +4,14 @@ using static Orleans.Raft.Core.Tests.Make;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in membership: who counts, which configuration is in force, and when a change may begin or
-/// end.</summary>
+/// <summary>
+/// Deliberate bugs in membership: which replicas count towards a quorum, which configuration is in force, and when a
+/// change may begin or end.
+/// </summary>
 public sealed class MembershipMutations
 {
     [Fact]
-    public void A_joint_configuration_that_its_incoming_voters_decide_alone_is_found() => Mutation.IsFound(
+    public void Detects_a_joint_quorum_that_ignores_the_old_voters() => Mutation.IsFound(
         FaultPoint.JointQuorumCountedAsSimple, "durable on 1 of 3", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -20,7 +22,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_learner_that_counts_is_found() => Mutation.IsFound(
+    public void Detects_a_learner_that_counts_towards_the_quorum() => Mutation.IsFound(
         FaultPoint.LearnerCounted, "durable on 1 of 3", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -32,7 +34,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_removed_replica_whose_vote_counts_is_found() => Mutation.IsFound(
+    public void Detects_a_removed_replica_whose_vote_counts() => Mutation.IsFound(
         FaultPoint.RemovedReplicaCounted, "r1 is Leader by the vote of r7", faults =>
     {
         Lone lone = CoreMutations.Start(faults).BecomeCandidate();
@@ -41,7 +43,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_removed_leader_that_counts_itself_is_found() => Mutation.IsFound(
+    public void Detects_a_removed_leader_that_counts_itself() => Mutation.IsFound(
         FaultPoint.RemovedLeaderCountsItself, "durable on 1 of 2", faults =>
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1);
@@ -54,7 +56,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_configuration_kept_after_its_truncation_is_found() => Mutation.IsFound(
+    public void Detects_a_configuration_kept_after_its_truncation() => Mutation.IsFound(
         FaultPoint.ConfigurationKeptAfterTruncation, "r1 goes by configuration", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -67,7 +69,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_snapshot_whose_configuration_is_ignored_is_found() => Mutation.IsFound(
+    public void Detects_a_snapshot_whose_configuration_is_ignored() => Mutation.IsFound(
         FaultPoint.SnapshotConfigurationIgnored, "r1 goes by configuration 1", faults =>
     {
         Lone lone = CoreMutations.Start(faults);
@@ -77,7 +79,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_change_before_the_leader_has_committed_in_its_term_is_found() => Mutation.IsFound(
+    public void Detects_a_membership_change_before_the_leader_has_committed_in_its_term() => Mutation.IsFound(
         FaultPoint.ChangeBeforeOwnTermCommitted, "r2 changes members before it committed in t2: Accepted", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -88,7 +90,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_second_change_in_flight_is_found() => Mutation.IsFound(
+    public void Detects_two_membership_changes_in_flight() => Mutation.IsFound(
         FaultPoint.TwoChangesInFlight, "durable on 1 of 3", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -101,7 +103,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_joint_configuration_left_before_it_is_committed_is_found() => Mutation.IsFound(
+    public void Detects_a_joint_configuration_left_before_it_is_committed() => Mutation.IsFound(
         FaultPoint.JointLeftUncommitted, "durable on 1 of 3", faults =>
     {
         Cluster cluster = WithTwoLearners(faults);
@@ -112,7 +114,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_learner_promoted_before_it_caught_up_is_found() => Mutation.IsFound(
+    public void Detects_a_learner_promoted_before_it_caught_up() => Mutation.IsFound(
         FaultPoint.PromotedBeforeCaughtUp, "r4 has nothing and would vote: Accepted", faults =>
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1);
@@ -125,7 +127,7 @@ public sealed class MembershipMutations
     });
 
     [Fact]
-    public void A_learner_that_campaigns_is_found() => Mutation.IsFound(
+    public void Detects_a_learner_that_campaigns() => Mutation.IsFound(
         FaultPoint.LearnerCampaigns, "r1 learns and is PreCandidate", faults =>
     {
         var lone = new Lone(configuration: Configuration.Create(1, [M(2), M(3)], [M(1)]),

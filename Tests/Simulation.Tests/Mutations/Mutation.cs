@@ -4,8 +4,9 @@ namespace Orleans.Raft.Mutations;
 
 internal static class Mutation
 {
-    /// <summary>Requires that a scenario finds nothing in the code as it is, and finds a bug when it is switched
-    /// on.</summary>
+    /// <summary>
+    /// Runs a scenario twice. It must pass without the deliberate bug, and fail with the bug switched on.
+    /// </summary>
     /// <param name="finding">
     /// Text that the failure must contain, since failing for another reason would prove nothing.
     /// </param>

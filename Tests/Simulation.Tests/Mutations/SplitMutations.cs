@@ -8,13 +8,15 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in how a node brings up the replica of a group that was split off, on a whole simulated cluster.</summary>
+/// <summary>
+/// Deliberate bugs in how a node starts the replica of a split-off group, tested on a whole simulated cluster.
+/// </summary>
 public sealed class SplitMutations
 {
     private static GroupId Child => SplitClusterTests.Second;
 
     [Fact]
-    public void A_parent_compacted_before_its_child_is_durable_is_found() => Mutation.IsFound(
+    public void Detects_a_parent_compacted_before_its_child_is_durable() => Mutation.IsFound(
         FaultPoint.ParentCompactedBeforeChildDurable, "nothing of the new group is left", faults =>
     {
         StoreCluster cluster = Start(faults, logBytes: 2048);
@@ -32,8 +34,8 @@ public sealed class SplitMutations
         cluster.CrashNode(full);
         SplitClusterTests.ForgetFullDisk(cluster, full);
         cluster.StartNode(full);
-        // The others only confirm that the node's folder is not an older copy. The node must recover the new group from
-        // its own disk.
+        // The node needs its peers at startup, only to confirm that its folder is not an outdated copy. It is then
+        // isolated, so it must recover the new group from its own disk.
         cluster.RunUntil(() => cluster.IsFormed(full), Seconds(5), "it is back");
         cluster.Isolate(full);
         cluster.RunFor(Seconds(5));
@@ -43,7 +45,7 @@ public sealed class SplitMutations
     });
 
     [Fact]
-    public void A_split_that_is_replayed_and_resets_the_child_is_found() => Mutation.IsFound(
+    public void Detects_a_split_that_is_replayed_and_resets_the_child() => Mutation.IsFound(
         FaultPoint.SplitReplayResetsChild, "the new group was reset", faults =>
     {
         StoreCluster cluster = Start(faults);

@@ -10,7 +10,7 @@ public sealed class StateMutations
     private static readonly byte[] AppendX = Operation.Append(ColumnFamily.Default, "k"u8, "x"u8);
 
     [Fact]
-    public void A_retry_applied_twice_is_found() => Mutation.IsFound(FaultPoint.RetryAppliedTwice,
+    public void Detects_a_retry_applied_twice() => Mutation.IsFound(FaultPoint.RetryAppliedTwice,
         "the append was applied as 'xx'", faults =>
     {
         TestGroup group = Start(faults);
@@ -22,7 +22,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void Sessions_lost_in_a_snapshot_are_found() => Mutation.IsFound(FaultPoint.SessionsLostInSnapshot,
+    public void Detects_sessions_lost_in_a_snapshot() => Mutation.IsFound(FaultPoint.SessionsLostInSnapshot,
         "the restored state answers SessionExpired", faults =>
     {
         TestGroup group = Start(faults);
@@ -33,20 +33,20 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_range_that_is_checked_when_proposed_is_found() => Mutation.IsFound(
+    public void Detects_key_ownership_checked_on_proposal_instead_of_on_apply() => Mutation.IsFound(
         FaultPoint.RangeCheckedWhenProposed, "a key was written that a split had given away", faults =>
     {
         TestGroup group = Start(faults);
         var client = new TestClient(group);
         Assert.Equal(AnswerStatus.Ok, client.Put("z", "1").Status);
-        // Both were proposed before either was applied.
+        // This simulates a split and a put that were both proposed before either was applied.
         Split(group);
         Assert.True(client.Put("z", "2").Status == AnswerStatus.WrongRange,
             "a key was written that a split had given away");
     });
 
     [Fact]
-    public void Sessions_lost_in_a_split_are_found() => Mutation.IsFound(FaultPoint.SessionsLostInSplit,
+    public void Detects_sessions_lost_in_a_split() => Mutation.IsFound(FaultPoint.SessionsLostInSplit,
         "the new group answers SessionExpired", faults =>
     {
         TestGroup group = Start(faults);
@@ -59,7 +59,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_merge_that_drops_a_tail_is_found() => Mutation.IsFound(FaultPoint.MergeDropsTail,
+    public void Detects_a_merge_that_loses_the_last_rows_of_its_source() => Mutation.IsFound(FaultPoint.MergeDropsTail,
         "a key of the group that was taken over is missing", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults));
@@ -70,7 +70,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void Sessions_lost_in_a_merge_are_found() => Mutation.IsFound(FaultPoint.SessionsLostInMerge,
+    public void Detects_sessions_lost_in_a_merge() => Mutation.IsFound(FaultPoint.SessionsLostInMerge,
         "the append was answered SessionExpired", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults));
@@ -83,20 +83,20 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_merge_that_is_abandoned_after_it_took_over_is_found() => Mutation.IsFound(
+    public void Detects_a_merge_abandoned_after_the_target_took_over_the_source() => Mutation.IsFound(
         FaultPoint.AbandonAfterTakeOver, "two groups serve the same key", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults));
         MergeTests.Merge(upper, lower, new MergeId(1));
         lower.Unsessioned(Operation.Abandon(new MergeId(1)));
-        // The source serves again once the target said that it abandoned the merge, and not otherwise.
+        // The merge source resumes serving only if the target reports that it abandoned the merge.
         if (lower.State.Merges.Outcome == MergeOutcome.Abandoned) upper.Unsessioned(Operation.Thaw(new MergeId(1)));
         bool isTaken = lower.Get("z").Status == AnswerStatus.Value;
         Assert.True(isTaken && upper.State.IsFrozen, "two groups serve the same key");
     });
 
     [Fact]
-    public void A_frozen_group_that_serves_writes_is_found() => Mutation.IsFound(FaultPoint.FrozenGroupServesWrites,
+    public void Detects_a_frozen_group_that_serves_writes() => Mutation.IsFound(FaultPoint.FrozenGroupServesWrites,
         "a write that was acknowledged is lost", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults));
@@ -108,7 +108,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_version_that_repeats_after_a_merge_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterMerge,
+    public void Detects_a_version_that_repeats_after_a_merge() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterMerge,
         "y has version 3 again", faults =>
     {
         (TestGroup upper, TestGroup lower) = MergeTests.Pair(Start(faults).Raised());
@@ -122,7 +122,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void A_version_that_repeats_after_a_split_is_found() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterSplit,
+    public void Detects_a_version_that_repeats_after_a_split() => Mutation.IsFound(FaultPoint.VersionRepeatsAfterSplit,
         "z has version 2 again", faults =>
     {
         TestGroup group = Start(faults).Raised();
@@ -135,7 +135,7 @@ public sealed class StateMutations
     });
 
     [Fact]
-    public void An_ignored_condition_is_found() => Mutation.IsFound(FaultPoint.LastConditionIgnored,
+    public void Detects_an_ignored_transaction_condition() => Mutation.IsFound(FaultPoint.LastConditionIgnored,
         "a lock was taken that another holds", faults =>
     {
         TestGroup group = Start(faults).Raised();

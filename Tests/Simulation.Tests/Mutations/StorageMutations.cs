@@ -13,7 +13,7 @@ public sealed class StorageMutations
     private const string FirstSegment = "log/00000001.log";
 
     [Fact]
-    public void An_acknowledgement_before_the_flush_is_found() => Mutation.IsFound(FaultPoint.LogNotFlushed,
+    public void Detects_an_acknowledgement_before_the_flush() => Mutation.IsFound(FaultPoint.LogNotFlushed,
         "0 of 3 acknowledged entries survived", faults =>
     {
         Machine machine = Start(faults);
@@ -23,7 +23,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void A_log_batch_with_a_wrong_checksum_that_is_believed_is_found() => Mutation.IsFound(
+    public void Detects_a_log_batch_accepted_despite_a_wrong_checksum() => Mutation.IsFound(
         FaultPoint.LogChecksumIgnored, "became", faults =>
     {
         Machine machine = Start(faults);
@@ -37,7 +37,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void A_snapshot_with_a_wrong_checksum_that_is_believed_is_found() => Mutation.IsFound(
+    public void Detects_a_snapshot_accepted_despite_a_wrong_checksum() => Mutation.IsFound(
         FaultPoint.SnapshotChecksumIgnored, "a damaged snapshot was believed", faults =>
     {
         Machine machine = Start(faults);
@@ -52,7 +52,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void A_torn_tail_that_is_kept_is_found() => Mutation.IsFound(FaultPoint.TornTailKept,
+    public void Detects_a_torn_tail_that_is_kept() => Mutation.IsFound(FaultPoint.TornTailKept,
         "was written after it", faults =>
     {
         Machine machine = Start(faults);
@@ -69,7 +69,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void Recovered_data_that_was_not_flushed_is_found() => Mutation.IsFound(FaultPoint.RecoveredNotFlushed,
+    public void Detects_recovered_data_that_was_not_flushed() => Mutation.IsFound(FaultPoint.RecoveredNotFlushed,
         "3 of 4 acknowledged entries survived", faults =>
     {
         Machine machine = Start(faults);
@@ -87,7 +87,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void An_idle_groups_records_dropped_with_a_segment_are_found() => Mutation.IsFound(
+    public void Detects_records_of_an_idle_group_lost_when_a_segment_is_deleted() => Mutation.IsFound(
         FaultPoint.IdleGroupDropped, "the idle group's vote is lost", faults =>
     {
         Machine machine = Start(faults, segmentBytes: 8192);
@@ -101,7 +101,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void A_fenced_instance_that_still_writes_is_found() => Mutation.IsFound(FaultPoint.FencedInstanceWrites,
+    public void Detects_a_fenced_instance_that_still_writes() => Mutation.IsFound(FaultPoint.FencedInstanceWrites,
         "a fenced instance wrote", faults =>
     {
         Machine machine = Start(faults);
@@ -114,9 +114,9 @@ public sealed class StorageMutations
         RequireEntries(machine, 1);
     });
 
-    /// <summary>The caller may have looked the replica up before it was removed.</summary>
+    /// <summary>Opening can race with removal: a caller may look a replica up just before it is removed.</summary>
     [Fact]
-    public void A_removed_replica_that_is_opened_again_is_found() => Mutation.IsFound(FaultPoint.RemovedReplicaOpened,
+    public void Detects_a_removed_replica_that_is_opened_again() => Mutation.IsFound(FaultPoint.RemovedReplicaOpened,
         "it came back with 0 entries", faults =>
     {
         Machine machine = Start(faults);
@@ -128,7 +128,7 @@ public sealed class StorageMutations
     });
 
     [Fact]
-    public void A_snapshot_that_was_not_flushed_is_found() => Mutation.IsFound(FaultPoint.SnapshotNotFlushed,
+    public void Detects_a_snapshot_that_was_not_flushed() => Mutation.IsFound(FaultPoint.SnapshotNotFlushed,
         "it has 0 bytes instead of", faults =>
     {
         Machine machine = Start(faults);

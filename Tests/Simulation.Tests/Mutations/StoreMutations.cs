@@ -8,11 +8,11 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Bugs in what a replica does around its core, on a whole simulated cluster.</summary>
+/// <summary>Deliberate bugs in the replica code outside the Raft core, tested on a whole simulated cluster.</summary>
 public sealed class StoreMutations
 {
     [Fact]
-    public void A_read_served_though_leadership_could_not_be_confirmed_is_found() => Mutation.IsFound(
+    public void Detects_a_read_served_though_leadership_could_not_be_confirmed() => Mutation.IsFound(
         FaultPoint.ReadServedAfterSteppingDown, "a linearizable read gave 'old'", faults =>
     {
         StoreCluster cluster = Start(faults);
@@ -29,7 +29,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_round_that_a_replaced_replica_confirms_is_found() => Mutation.IsFound(
+    public void Detects_a_fenced_replica_that_confirms_a_read_round() => Mutation.IsFound(
         FaultPoint.RoundConfirmedByTheReplaced, "served by a leader whose storage was opened elsewhere", faults =>
     {
         var storages = new Dictionary<NodeName, SharedStorage>();
@@ -41,7 +41,8 @@ public sealed class StoreMutations
         cluster.Put(cluster.CreateClient(), "k", "v");
         NodeName leader = cluster.Leader();
         cluster.Isolate(cluster.Followers()[0]);
-        // Another process has taken the storage, but the answer that says so has not arrived yet.
+        // Another process has taken over the leader's storage. The leader does not know this yet, because its ownership
+        // check is still unanswered.
         (storages[leader].IsTaken, storages[leader].HoldsQuestions) = (true, true);
         Running<GroupReply> read = cluster.Begin(() => cluster.ReplicaOn(leader).ExecuteAsync(ReadOf("k")));
         cluster.RunFor(Seconds(0.2));
@@ -49,7 +50,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_read_served_before_its_index_is_applied_is_found() => Mutation.IsFound(
+    public void Detects_a_read_served_before_its_index_is_applied() => Mutation.IsFound(
         FaultPoint.ReadServedBeforeApplied, "a linearizable read gave 'old'", faults =>
     {
         StoreCluster cluster = Start(faults);
@@ -68,7 +69,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_write_answered_by_the_entry_that_replaced_it_is_found() => Mutation.IsFound(
+    public void Detects_a_write_answered_by_the_entry_that_replaced_it() => Mutation.IsFound(
         FaultPoint.WriteAnsweredByIndex, "was acknowledged and is lost", faults =>
     {
         StoreCluster cluster = Start(faults);
@@ -92,7 +93,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_group_time_taken_from_a_local_clock_is_found() => Mutation.IsFound(
+    public void Detects_a_group_time_taken_from_a_local_clock() => Mutation.IsFound(
         FaultPoint.GroupTimeFromLocalClock, "a session of 30 s lived 10 s", faults =>
     {
         StoreCluster cluster = Start(faults, sessionTimeoutMilliseconds: 30_000);
@@ -104,27 +105,27 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void A_deadline_that_counts_from_an_old_time_is_found() => Mutation.IsFound(
+    public void Detects_an_expiry_time_computed_from_a_stale_timestamp() => Mutation.IsFound(
         FaultPoint.DeadlineFromOldTime, "s early", ExpiryTests.CountFromTheWrite);
 
     [Fact]
-    public void A_row_that_is_served_long_after_its_time_is_found() => Mutation.IsFound(
+    public void Detects_a_row_served_long_after_it_expired() => Mutation.IsFound(
         FaultPoint.OverdueRowServed, "s late", ExpiryTests.ReadAfterAnOutage);
 
     [Fact]
-    public void A_silent_group_that_misses_a_deadline_is_found() => Mutation.IsFound(
+    public void Detects_an_idle_group_that_does_not_wake_to_expire_a_row() => Mutation.IsFound(
         FaultPoint.SilentGroupMissesDeadline, "b is there long after its time", ExpiryTests.WakeForDeadlines);
 
     [Fact]
-    public void Changes_that_a_watcher_misses_at_a_split_are_found() => Mutation.IsFound(
+    public void Detects_changes_that_a_watcher_misses_at_a_split() => Mutation.IsFound(
         FaultPoint.ChangesLostInSplit, "was told instead of", WatchTests.GoOnAfterASplit);
 
     [Fact]
-    public void A_change_that_a_watcher_receives_twice_is_found() => Mutation.IsFound(
+    public void Detects_a_change_that_a_watcher_receives_twice() => Mutation.IsFound(
         FaultPoint.WatchRepeatsLast, "was told instead of", WatchTests.FollowSplitsAndMerges);
 
     [Fact]
-    public void A_received_snapshot_that_is_not_checked_is_found() => Mutation.IsFound(
+    public void Detects_a_received_snapshot_that_is_not_checked() => Mutation.IsFound(
         FaultPoint.ReceivedSnapshotUnchecked, "the replicas differ", faults =>
     {
         StoreCluster cluster = Start(faults);
@@ -153,7 +154,7 @@ public sealed class StoreMutations
     });
 
     [Fact]
-    public void An_older_copy_of_a_folder_that_takes_part_is_found() => Mutation.IsFound(
+    public void Detects_a_node_that_rejoins_with_an_outdated_copy_of_its_data() => Mutation.IsFound(
         FaultPoint.OldCopyAccepted, "an acknowledged write is missing", faults =>
     {
         StoreCluster cluster = Start(faults);

@@ -7,42 +7,42 @@ namespace Orleans.Raft.Mutations;
 public sealed class TransactionMutations
 {
     [Fact]
-    public void Locks_lost_in_a_split_are_found() => Mutation.IsFound(
+    public void Detects_locks_lost_in_a_split() => Mutation.IsFound(
         FaultPoint.LocksLostInSplit, "the rows are", InterruptedCommitTests.SplitWithLocks);
 
     [Fact]
-    public void Locks_lost_in_a_merge_are_found() => Mutation.IsFound(
+    public void Detects_locks_lost_in_a_merge() => Mutation.IsFound(
         FaultPoint.LocksLostInMerge, "the rows are", InterruptedCommitTests.MergeWithLocks);
 
     [Fact]
-    public void An_epoch_lost_in_a_split_is_found() => Mutation.IsFound(
+    public void Detects_a_split_that_forgets_aborted_transactions() => Mutation.IsFound(
         FaultPoint.EpochLostInSplit, "the rows are", InterruptedCommitTests.DecideLateAfterSplit);
 
     [Fact]
-    public void A_commit_after_an_abort_is_found() => Mutation.IsFound(
+    public void Detects_a_commit_after_an_abort() => Mutation.IsFound(
         FaultPoint.CommitAfterAbort, "the rows are", InterruptedCommitTests.DecideLate);
 
     [Fact]
-    public void A_decision_that_counts_before_it_is_committed_is_found() => Mutation.IsFound(
+    public void Detects_an_undecided_transaction_treated_as_committed() => Mutation.IsFound(
         FaultPoint.UndecidedCountsAsCommitted, "the rows are", InterruptedCommitTests.DieBeforeDecision);
 
     [Fact]
-    public void A_finish_that_misses_split_off_keys_is_found() => Mutation.IsFound(
+    public void Detects_a_transaction_finished_without_its_split_off_keys() => Mutation.IsFound(
         FaultPoint.FinishMissesSplitOff, "the rows are", InterruptedCommitTests.FinishAfterSplit);
 
     [Fact]
-    public void A_finish_applied_twice_is_found() => Mutation.IsFound(
+    public void Detects_prepared_writes_that_are_applied_twice() => Mutation.IsFound(
         FaultPoint.FinishAppliedTwice, "was told", InterruptedCommitTests.FinishTwice);
 
     [Fact]
-    public void A_read_that_passes_a_decided_lock_is_found() => Mutation.IsFound(
+    public void Detects_a_read_that_ignores_a_prepared_write_of_a_committed_transaction() => Mutation.IsFound(
         FaultPoint.ReadPassesLock, "the rows are", InterruptedCommitTests.DieAfterDecision);
 
     [Fact]
-    public void A_write_that_passes_a_lock_is_found() => Mutation.IsFound(
+    public void Detects_a_write_that_ignores_a_lock() => Mutation.IsFound(
         FaultPoint.WritePassesLock, "changed while it was locked", InterruptedCommitTests.WriteToLockedKey);
 
     [Fact]
-    public void A_locked_row_that_expires_is_found() => Mutation.IsFound(
+    public void Detects_a_locked_row_that_expires() => Mutation.IsFound(
         FaultPoint.LockedRowExpires, "changed while it was locked", InterruptedCommitTests.ExpireLockedRow);
 }
