@@ -8,7 +8,7 @@ public sealed class BackupCommandTests : ShellTests
     private readonly TemporaryCluster _cluster = new();
 
     [Fact]
-    public async Task Every_damaged_or_cut_file_is_refused_and_a_sound_one_goes_through_pipes()
+    public async Task Damaged_or_truncated_backups_are_refused_and_an_intact_backup_can_be_piped()
     {
         await LinesAsync("batch put A 1 put z 2");
         (byte[] sound, _) = await RunBytesAsync("backup -\n"u8.ToArray());
@@ -29,7 +29,7 @@ public sealed class BackupCommandTests : ShellTests
     }
 
     [Fact]
-    public async Task A_chain_holds_only_changes_and_is_restored_at_once_or_file_by_file()
+    public async Task Incremental_backups_hold_only_changes_and_are_restored_together_or_one_by_one()
     {
         await LinesAsync($"batch put A 1 put m 1 put z 1\nbackup {Quoted("full")}");
         await LinesAsync($"batch del A put b 2\nbackup {Quoted("second")} --since {Quoted("full")}");
@@ -53,7 +53,7 @@ public sealed class BackupCommandTests : ShellTests
     }
 
     [Fact]
-    public async Task An_old_file_stays_if_a_backup_fails_and_becomes_private_if_it_succeeds()
+    public async Task A_failed_backup_keeps_the_existing_file_and_a_successful_one_makes_it_owner_only()
     {
         await File.WriteAllTextAsync(PathOf("old"), "old");
         await LinesAsync("put ~orleans/restore unfinished");

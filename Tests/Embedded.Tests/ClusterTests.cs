@@ -81,7 +81,7 @@ public sealed class ClusterTests : IAsyncLifetime
     [InlineData("a/b")]
     [InlineData("-x")]
     [InlineData("nöde")]
-    public async Task A_node_cannot_join_with_a_name_that_no_folder_may_have(string name)
+    public async Task A_node_cannot_join_with_a_name_that_is_invalid_as_a_folder_name(string name)
     {
         EmbeddedCluster cluster = await _temporary.StartAsync();
         KeyValueArgumentException refusal = await Assert.ThrowsAsync<KeyValueArgumentException>(() =>
@@ -109,7 +109,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_majority_calls_end_by_their_deadline_and_say_what_is_known()
+    public async Task Without_a_majority_calls_end_by_their_deadline_and_say_if_the_outcome_is_known()
     {
         EmbeddedCluster cluster = await _temporary.StartAsync();
         await cluster.Client.PutAsync(Bytes("a"), Bytes("1"));

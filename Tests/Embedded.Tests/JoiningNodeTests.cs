@@ -45,8 +45,8 @@ public sealed class JoiningNodeTests : IAsyncLifetime
         EmbeddedCluster? cluster = null;
         using var loggers = new Loggers(line =>
         {
-            // Now the node's row is durable, and AddAsync still waits. The other nodes stay up, because they have yet
-            // to confirm that its folder is not an old copy.
+            // At this log line the new node is durably registered, but AddAsync has not returned. Stop only the meta
+            // replicas: the other nodes must still confirm that the new node's folder is not an outdated copy.
             if (!line.StartsWith("node-4: formed cluster", StringComparison.Ordinal)) return;
             foreach (NodeName node in First) cluster!.Find(node)!.Find(GroupId.Meta)!.Stop("the test stops it");
         });

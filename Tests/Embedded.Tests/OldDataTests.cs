@@ -27,7 +27,7 @@ public sealed class OldDataTests : IAsyncLifetime
     public async Task DisposeAsync() => await _temporary.DisposeAsync();
 
     [Fact]
-    public async Task A_store_of_the_first_version_opens_whole_and_its_replicas_agree_on_every_version()
+    public async Task A_store_of_the_first_release_opens_intact_and_its_replicas_agree_on_row_versions()
     {
         EmbeddedCluster cluster = await _temporary.StartAsync();
         List<string> rows = await RowsAsync(cluster);
@@ -47,7 +47,7 @@ public sealed class OldDataTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_write_that_the_first_version_applied_is_not_applied_again()
+    public async Task A_write_that_the_first_release_applied_is_not_applied_again()
     {
         EmbeddedCluster cluster = await _temporary.StartAsync();
         byte[] key = "log"u8.ToArray();

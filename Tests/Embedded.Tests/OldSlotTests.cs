@@ -16,7 +16,7 @@ public sealed class OldSlotTests
     private static readonly SessionId Session = SessionId.Of(new GroupId(1), 1);
 
     [PostgresFact]
-    public async Task A_slot_of_the_first_version_opens_whole_and_keeps_its_sessions()
+    public async Task A_slot_of_the_first_release_opens_intact_and_keeps_its_sessions()
     {
         await using PostgresServer server = await PostgresServer.StartAsync();
         PostgresOptions slot = await RestoreAsync(server);

@@ -32,7 +32,10 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         Assert.True(result.Acknowledged >= acknowledgements, $"only {result.Acknowledged} writes were acknowledged");
     }
 
-    /// <summary>If a ledger is killed, the processes that it started must end, too.</summary>
+    /// <summary>
+    /// The ledger is the test program that checks for lost writes. If it is killed, the store processes that it started
+    /// must exit too.
+    /// </summary>
     [Fact]
     public async Task A_store_ends_when_the_ledger_that_started_it_is_killed()
     {
@@ -84,7 +87,7 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void Fewer_than_three_nodes_warn()
+    public void Starting_with_fewer_than_three_nodes_prints_a_warning()
     {
         (int exitCode, string printed, string errors) = Run("put a 1\nget a\n", "--nodes", "1");
         Assert.Equal(0, exitCode);
@@ -105,7 +108,7 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void No_fsync_warns_that_writes_may_be_lost()
+    public void Disabling_fsync_prints_a_warning_that_writes_may_be_lost()
     {
         (int exitCode, _, string errors) = Run("put a 1\n", "--no-fsync");
         Assert.Equal(0, exitCode);

@@ -16,7 +16,7 @@ public sealed class RepairTests : IAsyncLifetime
     public async Task DisposeAsync() => await _temporary.DisposeAsync();
 
     [Fact]
-    public async Task A_store_goes_on_from_its_last_folder_and_the_lost_folders_are_not_used_again()
+    public async Task A_store_recovers_from_its_last_surviving_node_and_refuses_the_lost_nodes()
     {
         await StartAsync();
         await RunAsync("kill node-2\nput a old\nput b kept");

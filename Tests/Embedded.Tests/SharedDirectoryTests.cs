@@ -5,8 +5,9 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Embedded.Tests;
 
-/// <summary>Tests an embedded store whose data directory also holds the data of silos. Both use <c>./data</c> unless they
-/// are told otherwise.</summary>
+/// <summary>
+/// Tests an embedded store whose data directory also holds the data of silos. Both use <c>./data</c> by default.
+/// </summary>
 public sealed class SharedDirectoryTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
@@ -40,7 +41,7 @@ public sealed class SharedDirectoryTests : IAsyncLifetime
         await cluster.Client.PutAsync(Key, Value);
         await _temporary.StopAsync();
 
-        // Now the directory has more folders of silos than of the store.
+        // After this, the silos' folders outnumber the embedded store's folders in the directory.
         Directory.Delete(FolderOf("node-2"), recursive: true);
         cluster = await _temporary.StartAsync();
         Assert.Equal(Value, (await cluster.Client.GetAsync(Key))!.Value.ToArray());
@@ -49,7 +50,7 @@ public sealed class SharedDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_store_is_made_where_a_silo_has_the_name_of_a_node()
+    public async Task No_store_is_created_if_a_silo_already_uses_the_folder_of_one_of_its_nodes()
     {
         await StartSilosAsync("node-2", "silo-1");
         await StopSilosAsync();

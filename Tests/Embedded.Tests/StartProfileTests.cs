@@ -5,7 +5,9 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Embedded.Tests;
 
-/// <summary>Runs the program with the runtime setting that publishing adds.</summary>
+/// <summary>
+/// Tests the cached startup profile, by running the program with the runtime setting that a published build has.
+/// </summary>
 public sealed class StartProfileTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("start-profile-").FullName;
@@ -15,7 +17,7 @@ public sealed class StartProfileTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task A_damaged_recording_is_replaced_and_a_fresh_one_is_left_alone()
+    public async Task A_damaged_startup_profile_is_replaced_and_a_fresh_one_is_kept()
     {
         string file = Path.Combine(Directory.CreateDirectory(Cache).FullName, "embedded.start");
         await File.WriteAllBytesAsync(file, new byte[1000]);

@@ -25,7 +25,7 @@ public sealed class EtcdMessageTests
     }
 
     [Fact]
-    public void A_long_value_has_a_length_of_two_bytes()
+    public void The_length_of_a_long_value_is_encoded_in_two_bytes()
     {
         byte[] put = EtcdMessages.Put("k"u8, new byte[256]);
         Assert.Equal("0000000106" + "0a016b" + "128002", Convert.ToHexStringLower(put.AsSpan(0, 11)));
@@ -33,7 +33,7 @@ public sealed class EtcdMessageTests
     }
 
     [Fact]
-    public void A_range_asks_for_one_key_and_is_linearizable() =>
+    public void A_range_request_asks_for_one_key_and_is_linearizable() =>
         Assert.Equal("0000000003" + "0a0161", Convert.ToHexStringLower(EtcdMessages.Range("a"u8)));
 
     [Fact]

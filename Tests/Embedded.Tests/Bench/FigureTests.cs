@@ -20,7 +20,7 @@ public sealed class FigureTests
     [Theory]
     [InlineData(120_000, "met", 0)]
     [InlineData(119_999, "MISSED", 1)]
-    public void A_rate_meets_its_target_from_that_value_on(double rate, string verdict, int missed)
+    public void A_rate_at_or_above_the_target_passes(double rate, string verdict, int missed)
     {
         var figures = new FigureSet();
         figures.Add(FigureReport.Embedded, LoadKind.Put, 256, Run(rate));
@@ -54,7 +54,7 @@ public sealed class FigureTests
     [Theory]
     [InlineData(1_000_000, "met")]
     [InlineData(100_000, "")]
-    public void Memory_is_judged_for_a_million_keys_only(int keys, string verdict)
+    public void The_memory_target_applies_only_to_a_run_with_a_million_keys(int keys, string verdict)
     {
         var figures = new FigureSet { MemoryKeys = keys };
         figures.ResidentGigabytes.Add(2.4);

@@ -8,7 +8,7 @@ public sealed class OrleansLoadTests
         new(256, TimeSpan.FromSeconds(2.5), TimeSpan.FromSeconds(10), 100_000, 256, 7);
 
     [Fact]
-    public void The_shell_is_given_the_plan() => Assert.Equal(
+    public void The_bench_command_line_carries_the_settings_of_the_plan() => Assert.Equal(
         "bench put --clients 256 --seconds 2.5 --warmup 10 --value-bytes 256 --keys 100000 --seed 7 --json",
         OrleansLoad.Line(LoadKind.Put, s_plan, writesKeys: false));
 
@@ -22,12 +22,12 @@ public sealed class OrleansLoadTests
     }
 
     [Fact]
-    public void A_lease_is_asked_for_by_name() =>
+    public void Lease_reads_add_the_consistency_option_to_the_command() =>
         Assert.Contains(" --consistency lease", OrleansLoad.Line(LoadKind.LeaseGet, s_plan, writesKeys: true),
             StringComparison.Ordinal);
 
     [Fact]
-    public void The_figures_of_the_shell_are_read()
+    public void The_JSON_output_of_the_bench_command_is_parsed()
     {
         Measurement run = OrleansLoad.Parse(
             """{"ops_per_s":1234.5,"p50_ms":0.5,"p99_ms":2,"p999_ms":9.25,"errors":1"""
@@ -40,7 +40,7 @@ public sealed class OrleansLoadTests
     [InlineData("{}")]
     [InlineData("{\"ops_per_s\":\"many\",\"errors\":0}")]
     [InlineData("{")]
-    public void Anything_else_is_refused(string json) => Assert.Throws<BenchException>(() => OrleansLoad.Parse(json));
+    public void Bad_output_is_refused(string json) => Assert.Throws<BenchException>(() => OrleansLoad.Parse(json));
 
     [Fact]
     public async Task The_output_lines_of_a_command_are_read()

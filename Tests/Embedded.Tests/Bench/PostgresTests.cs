@@ -18,7 +18,7 @@ public sealed class PostgresTests
     public void The_output_of_pgbench_is_read(string output) =>
         Assert.Equal(new PgbenchResult(12349.50541, 5.182), Pgbench.Parse(output.Split('\n')));
 
-    /// <summary>pgbench had less time than one transaction takes.</summary>
+    /// <summary>pgbench completes no transaction if its run is shorter than a single transaction.</summary>
     [Fact]
     public void A_run_without_transactions_has_figures_of_zero() => Assert.Equal(new PgbenchResult(0, 0),
         Pgbench.Parse(["scaling factor: 1", "number of transactions actually processed: 0"]));
@@ -27,11 +27,11 @@ public sealed class PostgresTests
     [InlineData("")]
     [InlineData("tps = 1.0 (without initial connection time)")]
     [InlineData("latency average = 5.182 ms\ntps = many")]
-    public void Anything_else_is_refused(string output) =>
+    public void Bad_output_is_refused(string output) =>
         Assert.Throws<BenchException>(() => Pgbench.Parse(output.Split('\n')));
 
     [Fact]
-    public void One_upsert_takes_any_of_the_keys_and_the_value_of_the_plan()
+    public void The_pgbench_script_upserts_a_random_key_with_the_planned_value()
     {
         string value = Convert.ToHexStringLower(s_plan.CreateValue());
         Assert.Equal("\\set key random(0, 999)\n"

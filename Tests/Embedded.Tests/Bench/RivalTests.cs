@@ -66,12 +66,12 @@ public sealed class RivalTests
         Assert.Throws<BenchException>(() => EndpointList.Parse("--zookeeper", list));
 
     [Fact]
-    public void The_times_of_a_process_include_the_kernel_and_ended_children() => Assert.Equal(
+    public void Processor_time_includes_kernel_time_and_exited_child_processes() => Assert.Equal(
         new ProcessTimes(ParentId: 7, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(12)),
         ProcessTimes.Parse("9 (a) b) S 7 9 9 0 -1 4194304 85 0 0 0 100 200 400 800 20 0 1"));
 
     [Fact]
-    public async Task A_start_counts_only_if_the_put_is_acknowledged()
+    public async Task A_startup_measurement_fails_unless_the_put_is_acknowledged()
     {
         Assert.NotNull((await StartCommand.PutAsync("cat", "OK\n", default)).FirstLineAfter);
         BenchException refused = await Assert.ThrowsAsync<BenchException>(

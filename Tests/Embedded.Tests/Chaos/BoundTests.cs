@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Chaos.Tests;
 
-/// <summary>Tests that a run ends whatever the store does, and that it says what it waited for.</summary>
+/// <summary>Tests that a chaos run terminates whatever the store does, and reports what it was waiting for.</summary>
 [Collection(nameof(FakeHostRuns))]
 public sealed class BoundTests : IDisposable
 {
@@ -15,7 +15,7 @@ public sealed class BoundTests : IDisposable
     /// <summary>How long a run may take, even on a very slow machine.</summary>
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    /// <summary>A time limit for things that never happen.</summary>
+    /// <summary>A short timeout, for waits that the test expects to time out.</summary>
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bounds-").FullName;
@@ -101,7 +101,7 @@ public sealed class BoundTests : IDisposable
     }
 
     [Fact]
-    public async Task A_fault_that_does_not_end_is_named()
+    public async Task A_fault_that_never_ends_is_named_in_the_report()
     {
         var host = new FakeHost
         {
@@ -131,7 +131,7 @@ public sealed class BoundTests : IDisposable
     }
 
     [Fact]
-    public async Task A_status_that_is_never_answered_counts_as_still_wrong()
+    public async Task A_run_fails_if_the_status_request_after_a_fault_is_never_answered()
     {
         var host = new FakeHost
         {
@@ -159,7 +159,9 @@ public sealed class BoundTests : IDisposable
         Assert.True(asked > 1);
     }
 
-    /// <summary>Otherwise the host would be disposed of while a fault still starts a process.</summary>
+    /// <summary>
+    /// If the run did not wait, it could dispose of the host while a fault is still starting a process.
+    /// </summary>
     [Fact]
     public async Task An_interrupted_run_waits_until_its_fault_has_ended()
     {
@@ -181,7 +183,7 @@ public sealed class BoundTests : IDisposable
     }
 
     [Fact]
-    public async Task The_failure_of_a_client_is_a_finding()
+    public async Task A_client_failure_is_reported_in_the_result_of_the_run()
     {
         int failed = 0;
         var host = new FakeHost

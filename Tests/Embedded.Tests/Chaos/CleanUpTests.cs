@@ -36,7 +36,9 @@ public sealed class CleanUpTests : IDisposable
         Assert.Empty(ProcessesOfTheRun());
     }
 
-    /// <summary>The run does not know yet of the process that is being started.</summary>
+    /// <summary>
+    /// The interruption arrives while a new store process is starting, before the chaos run has recorded that process.
+    /// </summary>
     [Fact]
     public async Task A_run_that_is_interrupted_while_it_starts_the_store_again_leaves_nothing_behind()
     {
@@ -100,7 +102,10 @@ public sealed class CleanUpTests : IDisposable
         Assert.Contains("full is not possible here: no namespaces", refused.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The size matters because the disk is kept in memory.</summary>
+    /// <summary>
+    /// To simulate a full disk, a chaos run mounts a small in-memory file system and fills it. An oversized file system
+    /// would waste RAM.
+    /// </summary>
     [Theory]
     [InlineData(25, 800, 33)]
     [InlineData(3600, 400, 76)]
@@ -188,7 +193,7 @@ public sealed class CleanUpTests : IDisposable
             }
             catch (IOException)
             {
-                // The folder belongs to no process, or the process has ended meanwhile.
+                // This /proc entry is not a process, or the process has exited meanwhile.
             }
         }
         return found;

@@ -6,7 +6,7 @@ using Xunit;
 namespace Orleans.Raft.Chaos.Tests;
 
 /// <summary>
-/// Tests when the demonstration of a growing cluster counts its nodes as balanced, and requests as fast enough.
+/// Tests the pass criteria of the cluster growth demo: how evenly nodes must be balanced, and how slow requests may be.
 /// </summary>
 public sealed class GrowthRuleTests
 {
@@ -35,7 +35,7 @@ public sealed class GrowthRuleTests
     }
 
     [Fact]
-    public void Requests_may_take_five_times_as_long_while_things_move()
+    public void Requests_may_take_five_times_as_long_during_rebalancing()
     {
         Assert.Null(GrowthRules.FindSlowness(2, 10, 500, 500));
         Assert.Contains("10.1 ms", GrowthRules.FindSlowness(2, 10.1, 500, 500));

@@ -4,7 +4,9 @@ using Operation = Orleans.Raft.Linearizability.Operation;
 
 namespace Orleans.Raft.Chaos.Tests;
 
-/// <summary>Tests that a run finds every mistake of a store, and reports none for a correct store.</summary>
+/// <summary>
+/// Tests that a chaos run detects each kind of incorrect store behaviour, and passes a correct store.
+/// </summary>
 [Collection(nameof(FakeHostRuns))]
 public sealed class VerdictTests : IDisposable
 {
@@ -55,7 +57,7 @@ public sealed class VerdictTests : IDisposable
     [Fact]
     public async Task A_history_whose_outcomes_are_too_often_unknown_is_found()
     {
-        // This hides every third write of the first history. Three of five operations are writes.
+        // Every third write of the first history reports an unknown outcome. Three in five operations are writes.
         ChaosResult result = await RunAsync(new FakeHost
         {
             Hides = (key, number) => number % 3 == 0 && key.Contains("h1-", StringComparison.Ordinal),
