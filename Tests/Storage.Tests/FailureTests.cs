@@ -11,7 +11,7 @@ public sealed class FailureTests
     [InlineData(DiskOperationKind.Flush, DiskFailure.Io, "Check the disk")]
     [InlineData(DiskOperationKind.Write, DiskFailure.Io, "Check the disk")]
     [InlineData(DiskOperationKind.Write, DiskFailure.Full, "free space")]
-    public void A_failed_write_or_flush_is_final_and_everyone_is_told(
+    public void A_failed_write_or_flush_stops_the_storage_and_notifies_every_replica(
         DiskOperationKind kind, DiskFailure failure, string advice)
     {
         var log = new LogLines();
@@ -112,7 +112,7 @@ public sealed class FailureTests
     }
 
     [Fact]
-    public void Losing_permission_while_running_is_final()
+    public void Losing_permission_while_running_stops_the_storage_for_good()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
@@ -125,7 +125,7 @@ public sealed class FailureTests
     }
 
     [Fact]
-    public void A_hanging_preparation_of_a_segment_shows_as_stall_too()
+    public void A_hang_while_preparing_a_segment_is_reported_as_a_stall()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);

@@ -8,7 +8,7 @@ public sealed class FirstSegmentTests
     [Theory]
     [InlineData(15, 100_000)]
     [InlineData(1, 1_500_000)]
-    public void A_new_log_begins_with_a_small_segment_and_goes_on_in_a_full_one(int count, int entryBytes)
+    public void A_new_log_begins_with_a_small_segment_and_continues_in_a_full_size_one(int count, int entryBytes)
     {
         var machine = new Machine(segmentBytes: 4 << 20);
         machine.Open();

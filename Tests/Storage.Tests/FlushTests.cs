@@ -71,7 +71,10 @@ public sealed class FlushTests
         await Assert.ThrowsAsync<DiskException>(async () => await file.WriteAndFlushAsync(0, Content(10)));
     }
 
-    /// <summary>Returns false if there were fewer flushes, so that none failed.</summary>
+    /// <summary>
+    /// Runs the workload and fails the flush with the given number. Returns false if the workload ended before reaching
+    /// that flush.
+    /// </summary>
     private static bool RunWithFailure(int number, SortedSet<string> failed)
     {
         var machine = new Machine(segmentBytes: 4096);

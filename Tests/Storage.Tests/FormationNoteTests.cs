@@ -1,6 +1,9 @@
 namespace Orleans.Raft.Storage.Tests;
 
-/// <summary>Tests that a note on the formation record is kept, in a form that version 0.1.0 ignores.</summary>
+/// <summary>
+/// Tests notes: extra data attached to the record of how the cluster was formed. A note must persist, and version 0.1.0
+/// must not see it unless it is marked as binding.
+/// </summary>
 public sealed class FormationNoteTests
 {
     private static readonly byte[] s_record = Content(200);
@@ -10,7 +13,7 @@ public sealed class FormationNoteTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_note_moves_with_its_record_and_is_part_of_it_only_if_it_is_binding(bool isBinding)
+    public async Task A_note_survives_segment_removal_and_shares_the_raw_record_only_if_binding(bool isBinding)
     {
         byte[] noted = FormationNote.Attach(Content(50), isBinding, s_record);
         _machine.Open();
@@ -24,7 +27,7 @@ public sealed class FormationNoteTests
     }
 
     [Fact]
-    public void A_record_that_is_written_without_a_note_does_not_get_an_earlier_one()
+    public void Rewriting_the_record_without_a_note_drops_the_earlier_note()
     {
         byte[] noted = FormationNote.Attach(Content(50), isBinding: false, s_record);
         _machine.Open();

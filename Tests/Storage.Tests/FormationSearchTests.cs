@@ -22,7 +22,7 @@ public sealed class FormationSearchTests
         Assert.True(busy.Missing > 0, "no segment was removed between the listing and the reading");
     }
 
-    /// <summary>A disk that lets the log write more each time before it opens a file.</summary>
+    /// <summary>A disk that writes more to the log each time the search is about to open a file.</summary>
     private sealed class BusyDisk(IDisk disk, Action write) : IDisk
     {
         /// <summary>How many files were already gone when the search tried to open them.</summary>

@@ -70,7 +70,7 @@ public sealed class LogTests
     }
 
     [Fact]
-    public void Only_one_batch_is_in_flight_and_the_next_takes_what_came_meanwhile()
+    public void Only_one_batch_is_in_flight_and_the_next_takes_all_writes_queued_meanwhile()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
@@ -123,7 +123,7 @@ public sealed class LogTests
     }
 
     [Fact]
-    public void Options_name_every_problem()
+    public void Option_validation_reports_every_problem()
     {
         NodeStorageOptions wrong = _machine.Options with { SegmentBytes = 1000, MaxBatchBytes = 1, Time = null! };
         Assert.Equal(3, wrong.Validate().Count);

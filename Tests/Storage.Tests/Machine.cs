@@ -16,7 +16,7 @@ internal sealed class Machine(SimulatedDisk? disk = null, int segmentBytes = 16 
 
     public ILogger Logger { get; set; } = NullLogger.Instance;
 
-    /// <summary>Changes the options of all openings from here on.</summary>
+    /// <summary>Adjusts the options each time the storage is opened.</summary>
     public Func<NodeStorageOptions, NodeStorageOptions> Change { get; init; } = options => options;
 
     public NodeStorageOptions Options => Change(new NodeStorageOptions

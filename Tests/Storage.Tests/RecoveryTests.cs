@@ -85,7 +85,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void Every_flipped_bit_of_the_last_batch_looks_like_tearing_and_loses_only_it()
+    public void A_flipped_bit_in_the_last_batch_counts_as_a_torn_write_and_loses_only_that_batch()
     {
         (SimulatedDisk built, List<int> ends) = Build(4);
         for (int offset = ends[2]; offset < ends[3]; offset++)
@@ -224,7 +224,7 @@ public sealed class RecoveryTests
         var other = new Machine();
         other.Open();
         other.Crash();
-        // The same content under another identity.
+        // Take the first segment from a store with a different id.
         var stranger = new Machine();
         stranger.Run(() => NodeStorage.OpenAsync(stranger.Disk,
             stranger.Options with { NewStoreId = () => new Guid(77, 0, 0, new byte[8]) }));
@@ -255,7 +255,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void An_older_log_is_refused_saying_what_to_do_and_left_alone()
+    public void A_log_in_an_older_format_is_left_unchanged_and_refused_with_advice()
     {
         (SimulatedDisk built, _) = Build(2);
         SetVersion(built, First, 1);
@@ -352,7 +352,7 @@ public sealed class RecoveryTests
     [InlineData(CrashLoss.Everything)]
     [InlineData(CrashLoss.Random)]
     [InlineData(CrashLoss.Nothing)]
-    public void A_creation_interrupted_anywhere_is_finished_or_begun_again(CrashLoss loss)
+    public void Store_creation_interrupted_at_any_step_is_completed_or_restarted(CrashLoss loss)
     {
         for (int operations = 0; ; operations++)
         {

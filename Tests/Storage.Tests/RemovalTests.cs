@@ -103,7 +103,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void The_bound_holds_when_nearly_all_of_the_log_is_live_in_its_oldest_segments()
+    public void The_log_size_stays_bounded_when_its_oldest_segments_are_almost_entirely_live()
     {
         var machine = new Machine(segmentBytes: SegmentBytes);
         machine.Open();

@@ -196,7 +196,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
-    public void Rot_before_the_last_batch_is_noticed_by_every_restart()
+    public void Bit_rot_before_the_last_batch_is_detected_by_every_restart()
     {
         var places = new SortedSet<string>();
         for (int seed = 0; seed < 200; seed++)
@@ -207,7 +207,7 @@ public sealed class SimulationTests
             Replica replica = machine.OpenReplica(Machine.G1);
             for (int i = random.Next(1, 60); i > 0; i--)
                 replica.Write(Machine.Entries(replica.Number + 1, 1, bytes: random.Next(1, 3000)));
-            // A batch that is not durable does not count.
+            // Add an unflushed batch. RotDurable must ignore it when choosing where to corrupt the log.
             machine.Disk.HangFlushes();
             replica.Submit(Machine.Entries(replica.Number + 1, 1, bytes: 700));
             machine.Scheduler.RunUntilIdle();
@@ -222,7 +222,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
-    public void A_log_of_one_batch_is_never_chosen_for_rot()
+    public void Bit_rot_is_never_injected_into_a_log_with_only_one_batch()
     {
         var machine = new Machine();
         Assert.Null(machine.Disk.RotDurable(new Random(1)));
@@ -251,9 +251,11 @@ public sealed class SimulationTests
         Assert.Equal(Content(20_000), disk.ReadAll("a"));
     }
 
-    /// <summary>A checker that looks at everything after each event must not miss an event.</summary>
+    /// <summary>
+    /// Invariants are checked after each event, so virtual time must not skip a timer that queued work is about to set.
+    /// </summary>
     [Fact]
-    public void The_next_timer_may_be_one_that_queued_work_sets()
+    public void Advancing_to_the_next_timer_includes_timers_set_by_queued_work()
     {
         var scheduler = new DeterministicScheduler();
         var time = new VirtualTime(scheduler);

@@ -22,7 +22,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_full_disk_fails_the_snapshot_alone()
+    public void A_full_disk_fails_only_the_snapshot()
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);

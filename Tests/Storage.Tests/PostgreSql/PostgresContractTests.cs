@@ -4,8 +4,8 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
 /// <summary>
-/// Runs the tests of the storage contract on a real server. Xunit cannot skip those tests at run time, so a test that
-/// can be skipped calls them.
+/// Runs the storage contract tests on a real server. xUnit cannot skip those tests at run time, so they are called from
+/// a wrapper test that is skipped if no server is available.
 /// </summary>
 public sealed class PostgresContractTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {

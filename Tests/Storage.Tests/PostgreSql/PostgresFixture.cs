@@ -47,7 +47,7 @@ public sealed class PostgresMachine : StorageMachine
 
     public SlotSchema Schema { get; private set; }
 
-    /// <summary>Each chunk is a commit of its own.</summary>
+    /// <summary>The size of a snapshot chunk. Each chunk is committed in its own transaction.</summary>
     public int SnapshotChunkBytes { get; set; } = 1024;
 
     public LogLines Log { get; } = new();
@@ -75,7 +75,7 @@ public sealed class PostgresMachine : StorageMachine
         Schema = new SlotSchema(Options);
     }
 
-    /// <summary>Adds something to the connection string of the slot's database.</summary>
+    /// <summary>Appends settings to the connection string of the slot's database.</summary>
     public void ConnectWith(string more) =>
         Options = Options with { ConnectionString = $"{Options.ConnectionString};{more}" };
 

@@ -111,7 +111,7 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
         Assert.Equal("4", await standby.QueryAsync("db", "select count(*) from \"slot-1\".entry"));
     }
 
-    /// <summary>A trigger sees the settings of the session in which a flush runs.</summary>
+    /// <summary>The test uses a trigger to record the settings of the session in which a flush runs.</summary>
     [PostgresFact]
     public async Task Time_limits_and_isolation_of_the_slots_role_do_not_apply_to_its_connections()
     {
@@ -173,8 +173,10 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
         return true;
     });
 
-    /// <summary>Changes settings in one of the places that PostgreSQL has for them, and waits until a new connection to
-    /// the slot's database has them.</summary>
+    /// <summary>
+    /// Changes PostgreSQL settings in the given scope, such as a role, and waits until a new connection to the slot's
+    /// database sees them.
+    /// </summary>
     private static async Task SetAsync(PostgresMachine machine, string where, params (string Name, string Value)[] settings)
     {
         if (where == "connection string")

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Storage.PostgreSql.Tests;
 public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     [PostgresFact]
-    public async Task The_older_of_two_openings_is_fenced_by_flush_confirmation_and_chunk()
+    public async Task The_older_of_two_instances_is_fenced_on_flush_on_confirmation_and_on_snapshot_write()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         machine.Open();
@@ -76,7 +76,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     /// killed, the next attempt finds that the flush was applied, and also waits for the standby.
     /// </summary>
     [PostgresFact]
-    public async Task A_flush_that_was_committed_but_not_acknowledged_is_found_applied_and_waited_for_again()
+    public async Task The_retry_of_a_committed_but_unacknowledged_flush_waits_for_the_standby_again()
     {
         await using PostgresServer server = await PostgresServer.StartAsync();
         PostgresMachine machine = await PostgresMachine.MakeAsync(server, "db");
@@ -153,7 +153,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     }
 
     [PostgresFact]
-    public async Task A_read_only_database_is_waited_for_and_refused_at_an_opening()
+    public async Task A_read_only_database_stalls_an_open_slot_and_prevents_opening_one()
     {
         await using PostgresServer server = await PostgresServer.StartAsync();
         PostgresMachine machine = await PostgresMachine.MakeAsync(server, "db");
@@ -172,9 +172,11 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
         await machine.Slot.DisposeAsync();
     }
 
-    /// <summary>A tablespace on a small file system in memory.</summary>
+    /// <summary>
+    /// The database uses a tablespace on a small in-memory file system, so that the test can fill it.
+    /// </summary>
     [SmallDiskFact]
-    public async Task A_full_database_is_waited_for_and_a_snapshot_without_room_is_given_up()
+    public async Task A_full_database_stalls_flushes_and_fails_a_snapshot_that_does_not_fit()
     {
         await using PostgresServer server = await PostgresServer.StartAsync();
         string folder = await server.MakeFolderAsync("small");
@@ -277,7 +279,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
     }
 
     [PostgresFact]
-    public async Task A_slot_is_made_once_and_checked_and_a_missing_one_names_the_command()
+    public async Task A_slot_is_created_once_and_the_error_for_a_missing_slot_says_how_to_create_it()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         await machine.Schema.CheckAsync();

@@ -33,7 +33,7 @@ public sealed class SlotFailureTests
     [InlineData("syncrep.c", true)]
     [InlineData(null, true)]
     [InlineData("varsup.c", false)]
-    public void A_warning_fails_a_flush_unless_another_part_of_the_server_gives_it(string? file, bool fails)
+    public void A_warning_fails_a_flush_unless_it_comes_from_outside_replication(string? file, bool fails)
     {
         var warning = new PostgresNotice(messageText: "Text", severity: "WARNUNG", invariantSeverity: "WARNING",
             sqlState: "01000", file: file);
@@ -71,7 +71,7 @@ public sealed class SlotFailureTests
     [InlineData(DatabaseFailure.ReadOnly)]
     [InlineData(DatabaseFailure.Unsafe)]
     [InlineData(DatabaseFailure.Schema)]
-    public void A_database_that_refuses_for_now_is_asked_again(DatabaseFailure failure)
+    public void A_query_is_retried_after_a_transient_database_error(DatabaseFailure failure)
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);
@@ -84,7 +84,7 @@ public sealed class SlotFailureTests
     }
 
     [Fact]
-    public void A_changed_database_stops_the_slot_for_good_and_everyone_is_told()
+    public void A_changed_database_identity_stops_the_slot_for_good_and_notifies_every_replica()
     {
         _machine.Open();
         Replica first = _machine.OpenReplica(G1);
@@ -165,7 +165,7 @@ public sealed class SlotFailureTests
     }
 
     [Fact]
-    public void Options_name_every_problem()
+    public void Option_validation_reports_every_problem()
     {
         DatabaseStorageOptions wrong = _machine.Options with
         {

@@ -10,7 +10,7 @@ public sealed class SlotFencingTests
     private readonly SlotMachine _machine = new();
 
     [Fact]
-    public void The_older_of_two_openings_neither_flushes_nor_confirms_nor_writes_snapshots()
+    public void The_older_of_two_instances_cannot_flush_confirm_ownership_or_write_snapshots()
     {
         _machine.Open();
         Replica older = _machine.OpenReplica(G1);
@@ -41,7 +41,7 @@ public sealed class SlotFencingTests
     }
 
     [Fact]
-    public void An_older_opening_finds_out_by_its_flush()
+    public void An_older_instance_learns_that_it_is_fenced_when_it_flushes()
     {
         _machine.Open();
         Replica older = _machine.OpenReplica(G1);
@@ -58,7 +58,7 @@ public sealed class SlotFencingTests
     }
 
     [Fact]
-    public void An_older_opening_finds_out_when_it_confirms()
+    public void An_older_instance_learns_that_it_is_fenced_when_it_checks_its_ownership()
     {
         _machine.Open();
         Replica older = _machine.OpenReplica(G1);
@@ -72,7 +72,7 @@ public sealed class SlotFencingTests
     }
 
     [Fact]
-    public void A_flush_that_arrives_after_the_next_opening_changes_nothing()
+    public void A_flush_that_arrives_after_the_slot_was_reopened_changes_nothing()
     {
         _machine.Open();
         Replica older = _machine.OpenReplica(G1);

@@ -3,7 +3,9 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
-/// <summary>When a flush begins, and for which groups it waits.</summary>
+/// <summary>
+/// Tests how a flush is delayed to batch the writes of several groups, and which groups it waits for.
+/// </summary>
 public sealed class SlotGatheringTests
 {
     private static readonly TimeSpan s_flush = TimeSpan.FromMilliseconds(4);
@@ -12,7 +14,7 @@ public sealed class SlotGatheringTests
     private readonly Replica _first;
     private readonly Replica _second;
 
-    /// <summary>Two groups have just written together, twice.</summary>
+    /// <summary>Starts each test with two groups that have just written together twice.</summary>
     public SlotGatheringTests()
     {
         _machine.Open();
@@ -140,7 +142,7 @@ public sealed class SlotGatheringTests
     }
 
     [Fact]
-    public void A_write_long_after_the_last_flush_goes_at_once()
+    public void A_write_long_after_the_last_flush_is_flushed_at_once()
     {
         int before = Begun;
         Pass(s_flush);

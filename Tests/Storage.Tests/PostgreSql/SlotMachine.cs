@@ -11,7 +11,7 @@ internal sealed class SlotMachine : StorageMachine
     private static readonly DatabaseStorageOptions s_defaults =
         new() { Scheduler = TaskScheduler.Default, Time = TimeProvider.System };
 
-    // Delivers a flush that an earlier opening has sent.
+    // Delivers a delayed flush that was sent before the slot was reopened.
     private Action? _late;
 
     public SimulatedDatabase Database { get; }
@@ -38,8 +38,9 @@ internal sealed class SlotMachine : StorageMachine
 
     public override INodeStorage Open() => Storage = OpenAnother();
 
-    /// <summary>Opens the slot while another opening may still use it; tries again while the database cannot be
-    /// reached.</summary>
+    /// <summary>
+    /// Opens the slot although another instance may still have it open. Retries while the database is unreachable.
+    /// </summary>
     public DatabaseStorage OpenAnother() => Run(async () =>
     {
         while (true)
@@ -58,7 +59,10 @@ internal sealed class SlotMachine : StorageMachine
     /// <summary>A database loses nothing that it has acknowledged. Only flushes on their way to it are lost.</summary>
     public override void LosePower(CrashLoss loss = CrashLoss.Everything) => Database.LoseHungFlushes();
 
-    /// <summary>Sometimes a flush is on its way, and arrives after the next opening, or is lost.</summary>
+    /// <summary>
+    /// Crashes the node, sometimes with a flush in flight. That flush is either lost or reaches the database after the
+    /// slot has been reopened.
+    /// </summary>
     public override T Die<T>(Random random, Func<T> atDeath)
     {
         bool hangs = random.Next(3) == 0;

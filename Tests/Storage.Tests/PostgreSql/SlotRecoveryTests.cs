@@ -85,7 +85,7 @@ public sealed class SlotRecoveryTests
     }
 
     [Fact]
-    public void A_missing_replica_row_is_found_by_its_entries()
+    public void A_missing_replica_row_is_detected_because_its_entries_remain()
     {
         OpenFull();
         _machine.Database.ChangeReplica(G2, _ => null);

@@ -33,7 +33,7 @@ public sealed class SlotSchemaTests(PostgresFixture fixture) : IClassFixture<Pos
     }
 
     [PostgresFact]
-    public async Task A_newer_slot_is_refused_by_everything_and_left_as_it_is()
+    public async Task A_slot_with_a_newer_schema_is_refused_by_every_operation_and_left_unchanged()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         await new SlotSchema(machine.Options, ["select 1"]).PrepareAsync(Guid.NewGuid);
@@ -46,7 +46,7 @@ public sealed class SlotSchemaTests(PostgresFixture fixture) : IClassFixture<Pos
     }
 
     [PostgresFact]
-    public async Task A_step_that_fails_changes_nothing()
+    public async Task A_failed_schema_upgrade_step_changes_nothing()
     {
         PostgresMachine machine = await fixture.MakeSlotAsync();
         string[] steps = ["create table \"slot-1\".half (a int)", "nonsense"];
