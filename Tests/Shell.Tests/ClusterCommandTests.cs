@@ -15,7 +15,7 @@ public sealed class ClusterCommandTests
     public ClusterCommandTests() => _time.FireTimersOnceCreated();
 
     [Fact]
-    public async Task Groups_print_fields_in_order_without_blanks()
+    public async Task The_group_list_prints_fields_in_order_and_without_spaces()
     {
         Answer(_ => Done() with
         {
@@ -33,7 +33,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public async Task Nodes_print_fields_in_order_without_blanks()
+    public async Task The_node_list_prints_fields_in_order_and_without_spaces()
     {
         Answer(_ => Done() with
         {
@@ -96,7 +96,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public async Task In_a_pipe_each_step_is_a_line_that_is_flushed_at_once()
+    public async Task Piped_output_prints_and_flushes_one_line_per_progress_step()
     {
         var seen = new List<string>();
         using var output = new MemoryStream();
@@ -134,7 +134,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public async Task A_refusal_ends_the_command_even_after_steps()
+    public async Task A_refusal_ends_the_command_even_after_progress_was_printed()
     {
         int asked = 0;
         Answer(_ => asked++ == 0 ? UnderWay("begun")
@@ -184,7 +184,8 @@ public sealed class ClusterCommandTests
         {
             if (request is ListGroupsRequest) return controller.Answer(request);
             requests.Add(Describe(request));
-            // The request is done at once, but its answer is lost. From now on there are other groups.
+            // The controller completes the request at once, but the shell does not get that answer. The list of groups
+            // has therefore changed by the time the shell repeats the request.
             controller.StepsPerJob = 0;
             AdministrationAnswer answer = controller.Answer(request);
             return requests.Count < 3 ? UnderWay("it") : answer;
@@ -231,7 +232,7 @@ public sealed class ClusterCommandTests
         Assert.EndsWith($"safe: {again}", printed[0]);
         Assert.Equal(["OK", ""], printed[1..]);
         Assert.Equal(1, runner.ExitCode);
-        // The suggested command has the same words.
+        // The command suggested for a retry starts with the same words as the interrupted command.
         string[] words = [.. Lexer.Split(Encoding.UTF8.GetBytes(line)).Select(word => word.Quoted)];
         Assert.Equal(words,
             Lexer.Split(Encoding.UTF8.GetBytes(again)).Select(word => word.Quoted).Take(words.Length));
@@ -268,7 +269,7 @@ public sealed class ClusterCommandTests
     }
 
     [Fact]
-    public async Task On_a_terminal_steps_replace_each_other_in_one_line_and_leave_nothing()
+    public async Task On_a_terminal_progress_steps_overwrite_one_line_that_is_cleared_at_the_end()
     {
         using var text = new StringWriter();
         IAnsiConsole console = AnsiConsole.Create(new AnsiConsoleSettings
@@ -335,7 +336,7 @@ public sealed class ClusterCommandTests
             bool isError = printed.StartsWith("ERR ", StringComparison.Ordinal);
             Assert.True(isError == (code == 1) && !printed.Contains("ERR Internal", StringComparison.Ordinal),
                 $"seed {Seed}, round {round}: {line} printed {printed}");
-            // The request can be decoded at the other end, and its names and groups are words of the line.
+            // The request must be decodable, and every name and group in it must come from the typed command.
             if (asked is null) continue;
             Assert.True(AdministrationCodec.TryDecodeRequest(AdministrationCodec.Encode(asked), out var read)
                 && read == asked, $"seed {Seed}, round {round}: {line} sent {asked}");

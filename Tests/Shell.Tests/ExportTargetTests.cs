@@ -70,7 +70,9 @@ public sealed class ExportTargetTests : ShellTests
         await ExpectAsync(["scan '' ''"], "a\t1", "b\t2", "c\t3", "(3 rows)");
     }
 
-    /// <summary>The first line decides how an import reads a file. It must do so correctly for every key.</summary>
+    /// <summary>
+    /// An import infers the file's format from the first line. That must work whichever key is exported first.
+    /// </summary>
     [Fact]
     public async Task An_export_can_be_imported_whatever_its_first_row_is()
     {

@@ -63,7 +63,7 @@ public sealed class ImportFileTests : ShellTests
     [InlineData("cp1252")]
     [InlineData("utf-16le")]
     [InlineData("utf-16be")]
-    public async Task An_option_names_an_encoding_that_cannot_be_recognized(string name)
+    public async Task An_option_selects_an_encoding_that_cannot_be_detected_automatically(string name)
     {
         Encoding legacy = name.EndsWith("1252", StringComparison.Ordinal) ? Encoding.Latin1 : Encoding.GetEncoding(name);
         File.WriteAllBytes(PathOf("rows.tsv"), legacy.GetBytes(Tsv));
@@ -107,7 +107,7 @@ public sealed class ImportFileTests : ShellTests
     }
 
     [Fact]
-    public async Task A_packed_file_that_is_cut_short_changes_nothing()
+    public async Task A_truncated_compressed_file_changes_nothing()
     {
         using (var packed = new GZipStream(File.Create(PathOf("whole")), CompressionLevel.NoCompression))
             packed.Write(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(Tsv, 10_000))));
@@ -118,7 +118,7 @@ public sealed class ImportFileTests : ShellTests
     }
 
     [Fact]
-    public async Task With_the_encoding_bytes_a_file_may_hold_any_bytes()
+    public async Task With_the_bytes_encoding_a_file_may_hold_any_bytes()
     {
         File.WriteAllBytes(PathOf("rows.tsv"), [.. "a\t"u8, 0xFF, 0, 0xD6, (byte)'\n']);
         await RunAsync($"import {PathOf("rows.tsv")} --encoding bytes");
@@ -141,7 +141,7 @@ public sealed class ImportFileTests : ShellTests
     }
 
     [Fact]
-    public async Task The_encoding_bytes_is_refused_for_a_file_that_is_not_tsv()
+    public async Task The_bytes_encoding_is_refused_for_a_file_that_is_not_tsv()
     {
         File.WriteAllBytes(PathOf("rows.csv"), [.. "key,value\na,"u8, 0xE9, (byte)'\n']);
         string refused = await ExpectErrorAsync("BadOption", $"import {PathOf("rows.csv")} --encoding bytes");

@@ -191,7 +191,7 @@ public sealed class SessionTests : IDisposable
     [Fact]
     public async Task Bench_counts_failures_and_names_one()
     {
-        // Only failures let the measured time pass, so the speed of the machine does not matter.
+        // The clock advances only when a put fails, so the speed of the machine does not matter.
         var time = new ManualTime();
         _cluster.BeforePut = _ =>
         {

@@ -54,7 +54,7 @@ public sealed class WholenessTests
     }
 
     [Fact]
-    public void Under_load_a_follower_must_have_what_was_committed_in_the_previous_view()
+    public void Under_load_a_follower_only_needs_to_reach_the_commit_index_of_the_previous_poll()
     {
         var wholeness = new Wholeness([]);
         Assert.Equal([false, false, true], new[] { IsWhole(100, 10), IsWhole(200, 99), IsWhole(300, 200) });
