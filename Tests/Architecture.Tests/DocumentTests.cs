@@ -64,7 +64,7 @@ public sealed partial class DocumentTests
     [InlineData("RaftLog.Tick", false)]
     [InlineData("RaftNode.Votes", false)]
     [InlineData("Tick", false)]
-    public void A_member_counts_only_with_the_type_that_declares_it(string name, bool exists) =>
+    public void A_member_name_is_accepted_only_with_its_declaring_type(string name, bool exists) =>
         Assert.Equal(exists, Product.Contains(name));
 
     /// <summary>The rows of all tables, without their headers.</summary>

@@ -27,7 +27,7 @@ public sealed partial class FaultPointTests
     [InlineData("Orleans.Raft.Shell")]
     [InlineData("Orleans.Raft.Embedded")]
     [InlineData("Orleans.Raft.Embedded.Library")]
-    public void No_assembly_shows_a_fault_point_to_others(string name)
+    public void No_assembly_exposes_a_fault_point_publicly(string name)
     {
         Assembly assembly = Assembly.Load(name);
         Assert.DoesNotContain(assembly.GetExportedTypes(), IsFaultPoint);

@@ -35,7 +35,7 @@ public sealed class FloorTests
     }
 
     [Fact]
-    public void A_file_of_the_store_uses_only_lower_floors()
+    public void A_file_of_the_store_uses_no_folder_of_a_higher_layer()
     {
         FolderUses uses = FolderUses.Of("KeyValue");
         Assert.Equal(Store.Order(), uses.Folders);

@@ -28,7 +28,7 @@ public sealed class MethodLengthTests
     [InlineData("class C { C() {", "} }")]
     [InlineData("class C { int P =>", "1; }")]
     [InlineData("void Local() {", "}")]
-    public void One_line_too_many_is_found(string start, string end)
+    public void A_method_one_line_over_the_limit_is_reported(string start, string end)
     {
         Assert.Empty(FindLongMethods(start + new string('\n', MaxLines - 1) + end));
         Assert.Equal([(1, MaxLines + 1)], FindLongMethods(start + new string('\n', MaxLines) + end));

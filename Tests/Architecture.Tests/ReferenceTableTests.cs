@@ -64,7 +64,7 @@ public class ReferenceTableTests
     }
 
     [Fact]
-    public void Every_project_at_the_top_is_in_the_table()
+    public void Every_top_level_project_is_in_the_table()
     {
         string[] known = [.. Allowed.Keys, "Bench"];
         Assert.All(Repository.ProjectFolders(), project => Assert.Contains(project, known));
