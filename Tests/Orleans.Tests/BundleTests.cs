@@ -71,7 +71,7 @@ public sealed class BundleTests
     }
 
     [Fact]
-    public async Task A_slow_group_does_not_hold_up_its_bundle_and_its_reply_is_collected()
+    public async Task A_slow_group_does_not_delay_its_bundle_and_its_reply_is_fetched_later()
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
         Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
@@ -86,7 +86,7 @@ public sealed class BundleTests
     }
 
     [Fact]
-    public async Task Refusals_and_answers_of_other_silos_are_collected_whole()
+    public async Task Refusals_and_replies_from_other_silos_are_fetched_separately_with_all_fields()
     {
         _replies[1].SetResult(GroupReply.Of(GroupReplyStatus.Busy));
         _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, default, new NodeName("there")));
@@ -99,7 +99,7 @@ public sealed class BundleTests
     }
 
     [Fact]
-    public async Task Answers_that_do_not_fit_into_the_reply_are_collected()
+    public async Task Answers_that_do_not_fit_into_the_bundle_reply_are_fetched_separately()
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[BundleServer.FullReplyBytes], Here));
         _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));

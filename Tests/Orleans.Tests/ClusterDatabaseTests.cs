@@ -81,7 +81,7 @@ public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture
         await DefunctRowsContract.CheckAsync(await OpenTableAsync());
 
     [PostgresFact]
-    public async Task A_step_that_fails_changes_nothing()
+    public async Task A_failed_schema_upgrade_step_changes_nothing()
     {
         string connection = await server.CreateDatabaseAsync();
         await RefusedAsync("syntax error", () =>

@@ -24,7 +24,7 @@ public sealed class DifferingReplicaTests : IAsyncLifetime
     /// The new replica has the same grain key as the failed one, so the old activation must end first.
     /// </summary>
     [Fact]
-    public async Task A_replica_that_differs_is_filled_again_while_its_silo_runs()
+    public async Task A_diverged_replica_is_rebuilt_while_its_silo_runs()
     {
         await _silos.Store.PutAsync("key", "good");
         StoreNode node = _silos.NodeOf(RaftTestCluster.Names[1]).Store!;

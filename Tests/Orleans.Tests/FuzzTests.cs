@@ -327,7 +327,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             _ => ["bench", "put", "--clients", "8", "--verbose", "--", "-x"],
         };
 
-        // A word after a flag might be a command.
+        // kv never takes the word after a flag as the flag's value, because that word might start the command.
         protected override bool FlagsTakeWords => false;
 
         protected override string[] Arrange(string[] arguments) => KvArguments.Split(arguments);

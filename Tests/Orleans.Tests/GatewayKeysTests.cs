@@ -78,7 +78,7 @@ public sealed class GatewayKeysTests
     }
 
     [Fact]
-    public void If_no_key_gives_an_answer_new_ones_are_tried_up_to_the_limit()
+    public void If_no_grain_key_gets_an_answer_new_keys_are_tried_up_to_the_limit()
     {
         for (int i = 0; i < 1000; i++)
         {

@@ -4,8 +4,10 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>A short run of the ledger: silo processes are killed during writes, and no acknowledged write may be
-/// missing.</summary>
+/// <summary>
+/// A short run of the ledger tool, which kills silo processes during writes and checks that no acknowledged write is
+/// lost.
+/// </summary>
 public sealed class LedgerTests(ITestOutputHelper output) : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("ledger-").FullName;

@@ -54,7 +54,7 @@ public sealed class LocalTimeMembershipTableTests
     /// heartbeat.
     /// </summary>
     [Fact]
-    public async Task After_the_table_could_not_be_reached_silence_counts_from_zero()
+    public async Task The_age_of_a_heartbeat_restarts_from_zero_after_a_table_outage()
     {
         Add(SiloStatus.Active);
         await ReadAsync();
@@ -72,7 +72,7 @@ public sealed class LocalTimeMembershipTableTests
     {
         Add(SiloStatus.Active);
         Vote(s_other, s_theirs);
-        // The age of this vote is unknown.
+        // The vote already exists at the first read, so its age is unknown and it is ignored.
         Assert.Empty((await ReadAsync()).SuspectTimes!);
         Vote(s_voter, s_theirs.AddHours(-1));
         Assert.Equal(Tuple.Create(s_voter, Now), Assert.Single((await ReadAsync()).SuspectTimes!));
@@ -83,7 +83,7 @@ public sealed class LocalTimeMembershipTableTests
     }
 
     [Fact]
-    public async Task A_row_is_written_back_with_its_own_times_and_the_changes_of_Orleans()
+    public async Task A_row_is_written_back_with_its_original_timestamps_and_the_changes_Orleans_made()
     {
         Add(SiloStatus.Active);
         await ReadAsync();

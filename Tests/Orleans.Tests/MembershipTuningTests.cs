@@ -39,7 +39,7 @@ public sealed class MembershipTuningTests
     /// still count when Orleans calculates how many votes it needs. Otherwise a single vote could declare a silo dead.
     /// </summary>
     [Fact]
-    public async Task Neither_a_database_outage_nor_a_wrong_clock_takes_a_silos_vote_or_declares_it_dead()
+    public async Task Neither_a_database_outage_nor_a_wrong_clock_excludes_a_silo_from_voting_or_evicts_it()
     {
         ClusterMembershipOptions membership = await ResolveAsync(slots: null);
         Assert.True(membership.IAmAliveTablePublishTimeout * membership.NumMissedTableIAmAliveLimit
@@ -48,7 +48,9 @@ public sealed class MembershipTuningTests
         Assert.Null(membership.SiloGenerationRetirementAge);
     }
 
-    /// <summary>Orleans waits longer after each heartbeat that fails.</summary>
+    /// <summary>
+    /// Failed heartbeats are hidden from Orleans, because it would back off for longer after each one.
+    /// </summary>
     [Fact]
     public async Task Orleans_is_not_told_that_a_heartbeat_could_not_be_written()
     {

@@ -40,14 +40,14 @@ public sealed partial class OptionsDocumentTests
             else Assert.Equal((row.Key, without), (row.Key, Print((row.Key, row.Default == "off" ? "false" : row.Default))));
             string? another = row.Default == "off" ? "true"
                 : int.TryParse(row.Default, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
-            // These need further options.
+            // A non-default value must change the settings. Skip the options that are valid only together with others.
             if (another is not null && row.Key is not ("Join" or "AutoJoin" or "TlsOptionalClientCert"))
                 Assert.NotEqual(without, Print((row.Key, another)));
         }
     }
 
     [Fact]
-    public void The_file_of_defaults_changes_nothing()
+    public void Loading_the_file_of_defaults_changes_no_setting()
     {
         IConfigurationRoot file = new ConfigurationBuilder().AddJsonFile(Path.Combine(Folder, "appsettings.json")).Build();
         Assert.Equal(Print(), Print([.. file.GetSection(SiloSettings.Section).GetChildren()

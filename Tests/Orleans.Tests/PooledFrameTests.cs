@@ -14,11 +14,11 @@ public sealed class PooledFrameTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     /// <summary>
-    /// The repeated name is serialized as a numbered reference. The frame must count in that numbering as an array
-    /// does.
+    /// Orleans numbers the objects that it serializes, and writes the second "node" as a reference to the first. A
+    /// frame must take up a number just as an array does, or that reference would differ.
     /// </summary>
     [Fact]
-    public void A_frame_has_the_bytes_of_the_array_that_older_silos_send()
+    public void A_pooled_frame_serializes_like_the_byte_array_that_older_silos_send()
     {
         byte[] bytes = new byte[100_000];
         new Random(1).NextBytes(bytes);

@@ -18,13 +18,13 @@ public sealed class RoutePushTests(RaftTestCluster cluster) : IClassFixture<Raft
     }
 
     [Fact]
-    public async Task A_wait_for_new_routes_ends_when_there_are_some_and_not_before()
+    public async Task A_wait_for_new_routes_does_not_end_until_the_routes_change()
     {
         IRouterGrain router = cluster.GrainsOf(RaftTestCluster.Names[0]).GetGrain<IRouterGrain>(0);
         // A rise of the feature level also changes the routes, so wait for it first.
         await RaftTestCluster.WaitAsync("all nodes know versions", async () => (await router.GetRoutes()).Level == 1);
         RoutesMessage known = await router.GetRoutes();
-        // The answer comes at once, because the version is unknown.
+        // The call returns at once, because the given version differs from the router's current version.
         Assert.Equal(known.Version, (await router.WaitForRoutes(Guid.NewGuid()))!.Version);
         Task<RoutesMessage?> waiting = router.WaitForRoutes(known.Version);
         Assert.False(waiting.IsCompleted);

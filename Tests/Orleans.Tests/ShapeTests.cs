@@ -41,7 +41,7 @@ public sealed class ShapeTests
     [InlineData(typeof(KvGrain))]
     [InlineData(typeof(RouterGrain))]
     [InlineData(typeof(SlotRegistryGrain))]
-    public void No_grain_uses_the_directory_that_loses_a_part_with_each_dead_silo(Type grain) =>
+    public void No_grain_of_the_store_uses_the_default_grain_directory(Type grain) =>
         Assert.Equal(NoDirectory.Name, grain.GetCustomAttribute<GrainDirectoryAttribute>()?.GrainDirectoryName);
 
     [Fact]
@@ -51,7 +51,9 @@ public sealed class ShapeTests
         Assert.NotNull(typeof(SiloTransport).GetCustomAttribute<ReentrantAttribute>());
     }
 
-    /// <summary>Otherwise Orleans would copy the bytes for every call within a silo.</summary>
+    /// <summary>
+    /// Unless payloads are marked immutable, Orleans copies their bytes for every call within a silo.
+    /// </summary>
     [Fact]
     public void Byte_payloads_are_immutable_for_Orleans()
     {
@@ -73,7 +75,7 @@ public sealed class ShapeTests
     }
 
     [Fact]
-    public void Attempts_are_short_and_timers_slow_enough_for_Orleans()
+    public void Default_timeouts_and_timer_intervals_suit_Orleans()
     {
         Assert.True(new OrleansRaftClientOptions().AttemptTimeout <= LongestAttempt);
         var silo = new OrleansRaftOptions();

@@ -21,11 +21,11 @@ public sealed class SiloEntranceTests
     public SiloEntranceTests() => _time = new VirtualTime(_scheduler);
 
     [Fact]
-    public async Task A_silo_counts_as_dead_only_after_a_longer_silence_than_Orleans_can_cause()
+    public async Task A_silo_counts_as_dead_only_when_silent_for_longer_than_the_heartbeat_backoff()
     {
         SiloAddress silent = Add(2, ProbeResult.Silent);
         Task<SiloAddress> entering = Enter("silo-1");
-        // The longest pause after a failed heartbeat, and the longest time until a heartbeat fails.
+        // A live silo can be silent this long: up to 30 s for a heartbeat to fail, plus up to 64 s before the retry.
         _time.Advance(TimeSpan.FromSeconds(64 + 30));
         Assert.Equal(SiloStatus.Active, _table.Find(silent).Status);
         Assert.False(entering.IsCompleted);
@@ -48,7 +48,9 @@ public sealed class SiloEntranceTests
         Assert.Equal(SiloStatus.Active, _table.Find(slow).Status);
     }
 
-    /// <summary>The other silo's clock does not matter.</summary>
+    /// <summary>
+    /// Any change of the heartbeat's timestamp counts, even if the other silo's clock went backwards.
+    /// </summary>
     [Fact]
     public void A_silo_whose_heartbeat_changes_is_alive_although_it_cannot_be_reached()
     {
@@ -153,7 +155,7 @@ public sealed class SiloEntranceTests
     }
 
     [Fact]
-    public async Task A_new_run_of_a_silo_counts_as_the_latest_whatever_the_clocks_say()
+    public async Task A_restarted_silo_supersedes_its_previous_run_regardless_of_the_clocks()
     {
         int future = SiloAddress.AllocateNewGeneration() + 1_000_000;
         SiloAddress before = SiloAddress.New(IPAddress.Loopback, 1, future);

@@ -107,7 +107,7 @@ public sealed class SiloSettingsTests
     [InlineData("Slots", "", "--slots")]
     [InlineData("Slots", "slots\0.json", "--slots")]
     [InlineData("Slots", "no/such/file.json", "--slots")]
-    public void A_problem_names_key_value_and_rule(string key, string value, string argument)
+    public void A_validation_error_names_the_key_the_value_and_the_rule(string key, string value, string argument)
     {
         Assert.Null(Read(out IReadOnlyList<string> problems, ("Name", "silo-1"), (key, value)));
         Assert.Contains(problems, p =>
@@ -121,7 +121,7 @@ public sealed class SiloSettingsTests
         Assert.Contains("--database", Assert.Single(problems), StringComparison.Ordinal);
         SiloSettings settings = Read(out _, ("Name", "silo-1"), ("Clustering", "postgresql"), ("Database", "Host=db"))!;
         Assert.Equal("Host=db", settings.Clustering.Database);
-        // Without that clustering, the database is ignored.
+        // Unless PostgreSQL clustering is selected, the Database setting is ignored.
         Assert.Null(Read(out _, ("Name", "silo-1"), ("Database", "Host=db"))!.Clustering.Database);
     }
 

@@ -12,7 +12,8 @@ public sealed class SlotAddedTests
     private static readonly NodeName s_added = new("slot-0");
 
     /// <summary>
-    /// The new slot's name sorts first. In a cluster that had not formed yet, that slot would decide how it forms.
+    /// The new slot's name sorts first, so in a new cluster it would lead the formation. Here it must join the existing
+    /// cluster instead.
     /// </summary>
     [Fact]
     public async Task A_slot_that_is_added_joins_while_silos_are_restarted_one_after_the_other()

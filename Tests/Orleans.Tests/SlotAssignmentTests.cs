@@ -40,7 +40,7 @@ public sealed class SlotAssignmentTests
         string[] moved = [.. next.Where(row => row.Holder != rows.Single(r => r.Slot == row.Slot).Holder)
             .Select(row => row.Slot)];
         Assert.Equal(rows.Where(row => gone.Contains(row.Holder!.Silo)).Select(row => row.Slot), moved);
-        // The number grows with each change.
+        // A row's Number increases if and only if its slot has moved.
         Assert.All(next, row => Assert.True(row.Number > rows.Single(r => r.Slot == row.Slot).Number
             == moved.Contains(row.Slot)));
     }
@@ -53,7 +53,7 @@ public sealed class SlotAssignmentTests
     // A difference of one slot moves nothing.
     [InlineData("A:a1,b2 B:c3", "", "A:a1,b2 B:c3")]
     [InlineData("A:a1 B:b2 C:c3 D:", "", "A:a1 B:b2 C:c3 D:")]
-    public void Silos_even_out_one_slot_at_a_time(string before, string released, string after)
+    public void Rebalancing_moves_one_slot_at_a_time(string before, string released, string after)
     {
         SlotRow[] rows = Parse(before);
         var order = new List<string>();

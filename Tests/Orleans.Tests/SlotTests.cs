@@ -10,7 +10,9 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests slots, which move from silo to silo.</summary>
+/// <summary>
+/// Tests slots. A slot is a store node whose storage is not tied to one silo, so it can move between silos.
+/// </summary>
 public sealed class SlotTests(ITestOutputHelper output)
 {
     private static readonly int Operations = Effort.Scaled(2_000);
@@ -30,7 +32,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         await load.RunWhileAsync(Operations, async answeredAsync =>
         {
             await answeredAsync(Effort.Scaled(400));
-            // The first silo has the registry, too.
+            // The first silo also hosts the slot registry.
             foreach (NodeName victim in silos[..2])
             {
                 NodeName slot = cluster.Silos.NodesOf(victim).Hosted.Single().Name;
@@ -158,7 +160,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         ClusterViewMessage view = await grains.GetGrain<IRouterGrain>(0).GetStatus();
         Assert.Equal(SlotTestCluster.Slots.Select(slot => slot.Value), view.Silos.Select(silo => silo.Silo));
         Assert.All(view.Silos, silo => Assert.NotNull(silo.Node));
-        // The meta group answers this.
+        // The gateway has to forward this administration request to the meta group.
         AdministrationAnswer answer = new(AdministrationStatus.UnderWay, "");
         await RaftTestCluster.WaitAsync("a split that the gateway is asked for is done", async () =>
         {
@@ -175,7 +177,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Fewer_silos_than_slots_host_several_each()
+    public async Task A_silo_hosts_several_slots_if_there_are_fewer_silos_than_slots()
     {
         await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 2);
         Assert.Equal([1, 2], cluster.Counts(cluster.Silos.SiloNames));
@@ -209,7 +211,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         cluster.Registry.IsLost = false;
         await RaftTestCluster.WaitAsync("the slot of the dead silo lives", cluster.AllLiveAsync);
         Assert.Equal([1, 2], cluster.Counts(silos[1..]));
-        // All slots that worked still do, although the table was read again.
+        // No replica on the surviving silos was restarted, although the registry reloaded its table.
         Assert.All(incarnations[1..].Zip(silos[1..]), pair => Assert.Subset(
             Incarnations([pair.Second])[0].ToHashSet(), pair.First.ToHashSet()));
         Assert.Equal("without a registry", await GetAsync(grain, "!a"));

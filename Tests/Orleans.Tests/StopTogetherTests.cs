@@ -6,8 +6,10 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Stops all silo processes at the same time.</summary>
 public sealed class StopTogetherTests : IDisposable
 {
-    /// <summary>How many seconds a silo may wait until others have taken over its leadership. Everything else takes
-    /// less time.</summary>
+    /// <summary>
+    /// How many seconds a stopping silo may wait for others to take over its leadership. A silo that does not wait
+    /// stops well within this time.
+    /// </summary>
     private const int StopWithin = 40;
 
     private readonly string _directory = Directory.CreateTempSubdirectory("together-").FullName;

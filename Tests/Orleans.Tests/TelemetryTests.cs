@@ -181,7 +181,7 @@ public sealed partial class TelemetryTests
         }
     }
 
-    /// <summary>Runs after all other tests have ended.</summary>
+    /// <summary>The tests in this collection run after all other tests have ended.</summary>
     [CollectionDefinition(Alone, DisableParallelization = true)]
     public sealed class AloneCollection;
 }

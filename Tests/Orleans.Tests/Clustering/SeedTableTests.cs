@@ -31,7 +31,7 @@ public sealed class SeedTableTests(SeedTableTests.ThreeSeeds seeds) : IClassFixt
     }
 
     [Fact]
-    public async Task A_row_is_read_as_it_was_written_alone_or_with_all()
+    public async Task A_row_reads_back_unchanged_both_singly_and_with_the_whole_table()
     {
         MembershipEntry entry = Entry(1);
         entry.AddSuspector(Entry(7).SiloAddress, Noon.AddMinutes(1));

@@ -11,7 +11,8 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class PlatformFileTests
 {
     /// <summary>
-    /// The installed program. A copy unpacked elsewhere would find neither its libraries nor the system's units.
+    /// The system's own systemd-analyze. A copy unpacked elsewhere would find neither its libraries nor the system's
+    /// units.
     /// </summary>
     private const string Analyzer = "/usr/bin/systemd-analyze";
 
@@ -26,7 +27,7 @@ public sealed class PlatformFileTests
             File.ReadAllText(PathOf("kubernetes/statefulset.yaml")).Replace("httpGet", "httpGot"), strict: true));
 
     [Fact]
-    public void Services_and_budget_fit_the_schema_and_select_the_silos()
+    public void Services_and_the_disruption_budget_match_the_schema_and_select_the_silos()
     {
         V1PodTemplateSpec pod = Silos.Spec.Template;
         V1Service[] services = Load<V1Service>("services.yaml");
@@ -56,7 +57,7 @@ public sealed class PlatformFileTests
     }
 
     [Fact]
-    public void The_units_settings_are_options_of_the_silo() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
+    public void The_systemd_unit_sets_only_known_options() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
         .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0]));
 
     [SystemdFact]

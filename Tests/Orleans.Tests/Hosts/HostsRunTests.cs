@@ -25,7 +25,9 @@ public sealed class HostsRunTests(ITestOutputHelper output)
         RunAsync(new HostsOptions(5, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: false,
             PostgresServer.IsAvailable(out _) ? DatabaseUse.Clustering : DatabaseUse.None), "split");
 
-    /// <summary>In one cut the host still reaches the database of its slot, and in the other it does not.</summary>
+    /// <summary>
+    /// The "peers" cut leaves the host connected to its slot's database. The "alone" cut blocks the database too.
+    /// </summary>
     [PostgresHostsFact]
     public Task Slots_of_a_host_that_is_cut_off_continue_on_other_hosts_and_keep_their_guarantees() =>
         RunAsync(new HostsOptions(3, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: true,
@@ -36,7 +38,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
         int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
         output.WriteLine($"fresh seed {seed}");
         cuts = Effort.OneOrAll(cuts, seed);
-        // A history should be complete by the end of the last cut. More load only slows the silos down.
+        // This rate should complete one history by the end of the last network cut. More only slows the silos down.
         int rate = Effort.Of(60, thorough: cuts.Length == 1 ? 800 : 300);
         var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, rate, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");

@@ -40,7 +40,7 @@ public sealed class NetworkTests
     /// unreachable after three seconds.
     /// </summary>
     [HostsFact]
-    public void A_cut_tells_the_sender_nothing_however_long_it_lasts()
+    public void A_network_cut_causes_no_error_at_the_sender_however_long_it_lasts()
     {
         using HostNetwork network = Create(TimeSpan.Zero);
         network.Apply(new CutRules("test").Cut([HostNetwork.PortOf(1)], [HostNetwork.PortOf(2)])

@@ -41,7 +41,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     [InlineData("Caller", "Orleans.Raft.Shell", "Orleans.Raft.Grains", "Orleans.Raft.Server", "System.CommandLine")]
     [InlineData("Alone", "Orleans.Raft.Shell", "Orleans.Core", "Npgsql", "System.CommandLine")]
     [InlineData("WorkerSilo", "Orleans.Raft.Shell", "Npgsql", "System.CommandLine")]
-    public void An_application_gets_no_parts_of_other_programs(string application, params string[] unwanted)
+    public void An_application_gets_no_dependencies_meant_for_other_programs(
+        string application, params string[] unwanted)
     {
         string[] files = Directory.GetFiles(Path.GetDirectoryName(feed.AssemblyOf(application))!, "*.dll");
         string[] assemblies = [.. files.Select(file => Path.GetFileNameWithoutExtension(file))];

@@ -49,7 +49,7 @@ public sealed class DistributedCacheTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task Use_renews_a_sliding_entry_but_not_beyond_its_absolute_expiry()
+    public async Task Accessing_a_sliding_entry_renews_it_but_not_beyond_its_absolute_expiry()
     {
         await Cache.SetStringAsync(_key, "v",
             new DistributedCacheEntryOptions { SlidingExpiration = Hour, AbsoluteExpirationRelativeToNow = 2 * Hour });

@@ -20,7 +20,7 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     private RaftLock Rival => Locks(cluster.Store).CreateLock(_name);
 
     [Fact]
-    public async Task Holders_on_all_silos_take_turns_with_growing_tokens()
+    public async Task Callers_on_all_silos_get_the_lock_one_at_a_time_with_increasing_fencing_tokens()
     {
         var tokens = new List<long>();
         await Task.WhenAll(Enumerable.Range(0, 9).Select(async i =>

@@ -39,7 +39,7 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     public Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options,
         CancellationToken cancellationToken) => CallAsync(() => store.ReadAsync(key, options, cancellationToken));
 
-    /// <summary>Always linearizable, so that one sweep sees every marker.</summary>
+    /// <summary>Forces linearizable scans, so that a single sweep for orphaned chunks sees every marker row.</summary>
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOptions options, CancellationToken cancellationToken) => store
         .ScanAsync(start, end, options with { Consistency = Consistency.Linearizable }, cancellationToken).Select(row =>

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(ProviderCluster))]
 public sealed class RecordStoreTests(ProviderCluster cluster)
 {
-    // A large value takes five calls: the marker, three chunks, and the head.
+    // Writing this value takes five store calls: the upload's marker row, three chunks, and the record's head row.
     private readonly byte[] _large = RandomBytes(2500);
     private readonly byte[] _key = ProviderKeys.Encode($"{ProviderKeys.Root}test/{NewName()}");
     private readonly RecordStore _records = new(new InterceptedStore(cluster.Store));

@@ -50,7 +50,7 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task An_unanswered_commit_cannot_arrive_after_the_next_load()
+    public async Task An_unanswered_commit_is_refused_if_it_arrives_after_the_next_load()
     {
         var store = new InterceptedStore(cluster.Store)
         {
@@ -62,7 +62,7 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         ITransactionalStateStorage<Balance> storage = factory.Create<Balance>(_state);
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => storage.Store(null, new(), [Step(1, 10)], 1, null));
         Assert.Equal(0, (await storage.Load()).CommittedSequenceId);
-        // The same write with the same condition, arriving late.
+        // Simulate the late arrival of the unanswered commit, by repeating it with the same ETag.
         await Assert.ThrowsAsync<InconsistentStateException>(() =>
             factory.Create<Balance>(_state).Store(null, new(), [Step(1, 10)], 1, null));
     }

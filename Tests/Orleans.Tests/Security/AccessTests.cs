@@ -14,7 +14,7 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     private IGrainFactory Grains => cluster.Application.Get<IGrainFactory>();
 
     [Fact]
-    public async Task A_token_for_data_allows_transactions_over_groups_but_only_an_administrator_splits()
+    public async Task A_data_token_allows_transactions_across_groups_but_only_an_administrator_may_split()
     {
         var split = new SplitRequest("m"u8.ToArray()) { IsRepeat = true };
         IClusterAdministration limited = cluster.Application.Get<IClusterAdministration>();
@@ -36,14 +36,14 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     }
 
     [Fact]
-    public async Task A_listed_name_makes_an_administrator_without_a_token()
+    public async Task A_client_with_a_listed_certificate_name_is_an_administrator_without_a_token()
     {
         IHost admin = await cluster.ConnectAsync(security => cluster.Authority.Equip(security, "ops"));
         Assert.Equal(2, (await admin.Get<IGrainFactory>().GetGrain<IManagementGrain>(0).GetHosts()).Count);
     }
 
     [Fact]
-    public async Task A_token_for_data_reaches_no_inner_grain_of_the_store_or_of_Orleans()
+    public async Task A_data_token_cannot_call_internal_grains_of_the_store_or_of_Orleans()
     {
         IRaftPeerGrain peer = Grains.GetGrain<IRaftPeerGrain>("g1/silo-0");
         await RequireRefusedAsync("IRaftPeerGrain.Start", peer.Start());
@@ -70,7 +70,7 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     }
 
     [Fact]
-    public async Task The_applications_grains_work_as_without_rules_and_see_no_secret()
+    public async Task Application_grains_are_unaffected_by_access_rules_and_see_no_secret()
     {
         IEchoGrain grain = Grains.GetGrain<IEchoGrain>(0);
         RequestContext.Set("tenant", "7");

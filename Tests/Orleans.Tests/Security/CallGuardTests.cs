@@ -10,7 +10,7 @@ using Orleans.Serialization.Session;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests which ids the guard accepts, using an in-memory connection.</summary>
+/// <summary>Tests which client ids and sender ids CallGuard accepts, using an in-memory connection.</summary>
 [Collection(nameof(SecuredCluster))]
 public sealed class CallGuardTests(SecuredCluster cluster)
 {
@@ -42,7 +42,7 @@ public sealed class CallGuardTests(SecuredCluster cluster)
         Assert.Equal(refusal is not null, log.With("Refused", refusal ?? "").Any());
     }
 
-    /// <summary>A preamble, and a response without a body.</summary>
+    /// <summary>Encodes an Orleans connection preamble, followed by a response message without a body.</summary>
     private byte[] Encode(GrainId client, GrainId sender)
     {
         Type type = OrleansPreamble.Type;

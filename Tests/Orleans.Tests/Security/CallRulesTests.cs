@@ -18,7 +18,7 @@ public sealed class CallRulesTests
             .SelectMany(type => type.GetMethods());
 
     [Fact]
-    public void Only_the_stores_interfaces_for_clients_are_open_for_data()
+    public void A_data_token_may_call_only_the_client_interfaces_of_the_store()
     {
         Assert.Equal([nameof(IBundleGrain), nameof(IKvGrain), nameof(IRouterGrain)], StoreMethods
             .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))

@@ -74,7 +74,7 @@ public sealed class CertificateFileTests : IDisposable
     }
 
     [Fact]
-    public void A_swapped_link_brings_a_new_certificate_and_authority()
+    public void Swapping_a_symbolic_link_loads_the_new_certificate_and_authority()
     {
         using var other = new TestAuthority();
         string link = _authority.NewPath();

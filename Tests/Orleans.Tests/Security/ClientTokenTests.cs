@@ -16,7 +16,7 @@ public sealed class ClientTokenTests
     [Theory]
     [InlineData("", true)]
     [InlineData("it accepts only TLS", false)]
-    public async Task Without_TLS_the_token_waits_for_the_gateways_answer(string answer, bool isSent)
+    public async Task Without_TLS_the_token_is_sent_only_after_the_gateway_has_answered(string answer, bool isSent)
     {
         using ClientSecurity security = Create(new() { Token = Token });
         var builder = new ConnectionBuilder(null!);
@@ -31,7 +31,7 @@ public sealed class ClientTokenTests
     }
 
     [Fact]
-    public void With_TLS_a_token_needs_the_names_of_the_silos()
+    public void With_TLS_a_token_requires_the_silo_names_to_be_configured()
     {
         using var authority = new TestAuthority();
         Assert.Contains("TlsSiloNames", Assert.Throws<SecuritySettingException>(() =>

@@ -6,7 +6,9 @@ using Orleans.Raft.Client;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Two silos of an application with mutual TLS, tokens and an administrator's name.</summary>
+/// <summary>
+/// Two application silos with mutual TLS, access tokens, and a certificate name that grants administrator rights.
+/// </summary>
 public sealed class SecuredCluster : IAsyncLifetime
 {
     internal const string AdminToken = "secret-of-administrators";

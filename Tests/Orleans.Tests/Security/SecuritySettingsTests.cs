@@ -57,7 +57,7 @@ public sealed class SecuritySettingsTests : IDisposable
     }
 
     [Fact]
-    public void Rules_with_TLS_need_the_names_of_the_silos()
+    public void Access_rules_with_TLS_require_the_silo_names_to_be_configured()
     {
         OrleansRaftSiloSecurityOptions options = _authority.Options("silo-1");
         (options.AdminNames, options.DataNames) = ("ops", "*.shop.example");

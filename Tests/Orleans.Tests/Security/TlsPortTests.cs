@@ -47,7 +47,7 @@ public sealed class TlsPortTests(SecuredCluster cluster)
     }
 
     [Fact]
-    public async Task A_client_trusts_only_silos_of_its_authority_and_names()
+    public async Task A_client_trusts_only_silos_with_the_configured_authority_and_names()
     {
         using var other = new TestAuthority();
         OrleansRaftTlsOptions picky = cluster.Authority.Options("shop");
