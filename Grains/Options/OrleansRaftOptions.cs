@@ -68,8 +68,10 @@ public sealed class OrleansRaftOptions
     /// <summary>How <see cref="Interfaces.IKvGrain"/>'s calls for applications behave on this silo.</summary>
     public KvClientOptions Client { get; set; } = new();
 
-    /// <summary>How often a replica checks its timeouts: at most a third of the heartbeat interval. Default 25
-    /// ms.</summary>
+    /// <summary>
+    /// How often a replica checks its timeouts: at most a third of the heartbeat interval. A follower that is receiving
+    /// entries checks only once per heartbeat interval. Default 25 ms.
+    /// </summary>
     public TimeSpan TickPeriod { get; set; } = TimeSpan.FromMilliseconds(25);
 
     /// <summary>How long to wait for another silo's answer to one request. Default 400 ms, which is less than the 500

@@ -130,7 +130,8 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     {
         if (_replica is not { } replica) return Task.CompletedTask;
         replica.Tick();
-        // A follower that keeps getting entries is far from an election, and a grain timer's tick is costly.
+        // A grain timer's tick is costly. A follower that just got entries needs no election soon,
+        // so its next tick can wait.
         LogIndex applied = replica.Status.Applied;
         if (applied > _appliedAtTick && replica.Leader != _key.Node && !replica.IsAsleep)
             _ticks!.Change(nodes.Options.Replica.HeartbeatInterval, nodes.Options.TickPeriod);

@@ -170,7 +170,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>
     /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
-    /// or has stopped.
+    /// or has stopped. Once per interval is enough for a follower that is receiving entries.
     /// </summary>
     public void Tick() => Post(TickInput.Instance);
 
@@ -280,13 +280,17 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     private void UpdateSummary()
     {
         ReplicaSummary old = _summary;
-        // The state's sizes and merges change only when it applies an entry or is replaced.
+        // The state's sizes and merges change only when it applies an entry or is replaced, and a replacement has
+        // another index or descriptor.
         bool isCurrent = old.StateAt == State.LastApplied && ReferenceEquals(old.Descriptor, State.Descriptor)
             && old.Applied == Core.LastApplied && old.Commit == Core.CommitIndex && old.LogBytes == Core.LogBytes
             && old.Role == Core.Role && old.Term == Core.Term && old.Leader == LeaderNode
             && old.RefusedMessages == Core.RefusedMessages + _members.Misplaced;
         if (!isCurrent) _summary = Summarize();
     }
+
+    /// <summary>Lets the simulator check <see cref="UpdateSummary"/> while no turn runs.</summary>
+    internal bool HasCurrentSummary => _summary == Summarize();
 
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,

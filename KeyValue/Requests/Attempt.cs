@@ -26,7 +26,7 @@ public static class Attempt
     {
         if (work.IsCompletedSuccessfully || limit.Ticks > LongestTimerTicks) return work;
         if (limit <= TimeSpan.Zero) return Task.FromResult(otherwise);
-        // No lock is held when this completes, so the caller may continue inline.
+        // The caller continues inline, just as if it had awaited the work itself.
         var first = new TaskCompletionSource<T>();
         ITimer timer = time.CreateTimer(_ => first.TrySetResult(otherwise), null, limit, Timeout.InfiniteTimeSpan);
         _ = ForwardAsync(work, first, timer);

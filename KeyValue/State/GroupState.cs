@@ -63,7 +63,7 @@ public sealed partial class GroupState
     {
         get
         {
-            // No LINQ: this runs in every turn of a replica.
+            // No LINQ: this runs after every applied entry.
             long bytes = 0;
             foreach (OrderedMap family in _families) bytes += family.KeyValueBytes;
             return bytes;

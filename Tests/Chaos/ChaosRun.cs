@@ -20,14 +20,15 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     /// <summary>
     /// The number of operations in one history, not counting refused ones. It is smaller at low request rates.
     /// </summary>
-    public int HistoryOperations => (int)Math.Clamp(10 * OperationsPerSecond, 500, ChaosRun.HistoryOperations);
+    public int HistoryOperations => (int)Math.Clamp(10 * OperationsPerSecond, 500, ChaosRun.MostHistoryOperations);
 
     /// <summary>
     /// A run that takes longer has failed. The limit covers the duration, a whole history at this rate, and some
     /// minutes to undo faults and read everything back.
     /// </summary>
     public TimeSpan Limit { get; init; } =
-        Duration + TimeSpan.FromMinutes(5) + TimeSpan.FromSeconds(2 * ChaosRun.HistoryOperations / OperationsPerSecond);
+        Duration + TimeSpan.FromMinutes(5)
+        + TimeSpan.FromSeconds(2 * ChaosRun.MostHistoryOperations / OperationsPerSecond);
 
     /// <summary>The time allowed to inject and undo one fault. A silo may take two minutes to restart.</summary>
     public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(3);
@@ -56,7 +57,7 @@ public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, i
 public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string directory, Action<string> report)
 {
     /// <summary>The most operations in one history, not counting refused ones.</summary>
-    public const int HistoryOperations = 2000;
+    public const int MostHistoryOperations = 2000;
 
     /// <summary>A history or a run with a larger share of unknown outcomes proves too little.</summary>
     private const double MaxUnknownShare = 0.1;
@@ -82,7 +83,8 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
     {
         int unknown = Count(entries, OperationOutcome.Unknown);
         int counted = entries.Count - Count(entries, OperationOutcome.Refused);
-        if (counted < HistoryOperations || unknown <= counted * MaxUnknownShare) return null;
+        // A single fault leaves one unknown outcome per client, so the share in a short history says little.
+        if (counted < MostHistoryOperations || unknown <= counted * MaxUnknownShare) return null;
         return string.Create(CultureInfo.InvariantCulture, $"{unknown} of {counted} operations have an unknown "
             + $"outcome, more than {MaxUnknownShare:P0}; it says too little");
     }

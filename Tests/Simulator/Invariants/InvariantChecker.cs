@@ -94,6 +94,7 @@ internal sealed partial class InvariantChecker(
         }
         (GroupRecord group, ReplicaRecord record) = known;
         record.Turns = replica.Turns;
+        if (!replica.HasCurrentSummary) violated($"{node} {group.Group} shows other threads an outdated summary");
         RaftNode core = replica.Core;
         record.Configurations = (record.Configurations.Now, core.Configuration);
         if (record.Life != replica) BeginLife(group, record, node, replica);
