@@ -12,6 +12,12 @@ namespace Orleans.Raft.Silo;
 /// <summary>Puts a silo together from its settings.</summary>
 internal static class SiloHost
 {
+    /// <summary>
+    /// This program hosts only the store's few grains. By default, Orleans allocates a cache for a million and scans it
+    /// whenever a silo joins or leaves.
+    /// </summary>
+    internal const int DirectoryCacheSize = 10_000;
+
     public static IHost Build(SiloSettings settings, SiloEndpoints endpoints, IConfiguration configuration)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
@@ -43,6 +49,7 @@ internal static class SiloHost
             cluster.ServiceId = settings.Clustering.ClusterId;
         });
         silo.Configure<SiloOptions>(options => options.SiloName = settings.Name.Value);
+        silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = DirectoryCacheSize);
         silo.Configure<EndpointOptions>(options =>
         {
             options.AdvertisedIPAddress = endpoints.Advertised;
