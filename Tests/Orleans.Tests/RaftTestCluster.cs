@@ -71,6 +71,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
                 Configure?.Invoke(raft);
             });
             silo.Services.AddHostedService<DirectoryStopper>();
+            silo.Configure<GrainDirectoryOptions>(cache => cache.CacheSize = Silo.SiloHost.DirectoryCacheSize);
             ConfigureSilo?.Invoke(silo);
         });
         builder.ConfigureClient(client =>

@@ -44,6 +44,7 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
         if (parts is null) silo.UseOrleansRaft();
         else parts(silo);
         silo.Services.AddHostedService<DirectoryStopper>();
+        silo.Configure<GrainDirectoryOptions>(cache => cache.CacheSize = Silo.SiloHost.DirectoryCacheSize);
     }));
 
     /// <summary>Starts a silo that is named after its folder.</summary>

@@ -225,7 +225,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
         machine.OpenReplica(G1).Write(Entries(1, 3));
         await machine.Slot.DisposeAsync();
         string dump = await machine.Server.RunAsync("pg_dump", machine.Database);
-        await using PostgresServer other = await PostgresServer.StartAsync();
+        await using PostgresServer other = await PostgresServer.StartUnrelatedAsync();
         await other.CreateDatabaseAsync(machine.Database);
         string file = Path.Combine(await other.MakeFolderAsync("dump"), "dump.sql");
         await File.WriteAllTextAsync(file, dump);

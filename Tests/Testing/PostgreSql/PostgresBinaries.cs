@@ -48,11 +48,11 @@ internal static class PostgresBinaries
             + $"{process.ExitCode}: {await output}{await errors}");
     }
 
-    /// <summary>Makes the server's user the owner of a folder.</summary>
+    /// <summary>Makes the server's user the owner of a folder and its content.</summary>
     public static async Task OwnAsync(string folder)
     {
         if (User is null) return;
-        var start = new ProcessStartInfo("chown", [$"{User}:{GroupId()}", folder])
+        var start = new ProcessStartInfo("chown", ["-R", $"{User}:{GroupId()}", folder])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };

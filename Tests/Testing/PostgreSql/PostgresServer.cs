@@ -22,7 +22,7 @@ public enum PostgresStop
 /// </summary>
 public sealed class PostgresServer : IAsyncDisposable
 {
-    private const string Administrator = "administrator";
+    private const string Administrator = PostgresData.Administrator;
 
     // The server's parent is a shell that stops it as soon as the shell's input closes.
     private const string Keeper =
@@ -65,6 +65,10 @@ public sealed class PostgresServer : IAsyncDisposable
     public static Task<PostgresServer> StartAsync(params string[] settings) =>
         StartAsync(Path.GetTempPath(), [], IPAddress.Loopback, settings);
 
+    /// <summary>Makes and starts a server with a system identifier of its own. Other servers may share one.</summary>
+    public static Task<PostgresServer> StartUnrelatedAsync() =>
+        StartAsync(Path.GetTempPath(), [], IPAddress.Loopback, [], isUnrelated: true);
+
     /// <summary>Makes a new server in a given place and starts it.</summary>
     /// <param name="parent">The parent of the server's directory. The server's user must be able to enter it.</param>
     /// <param name="settings">Extra lines of configuration, such as <c>fsync=off</c>.</param>
@@ -83,13 +87,13 @@ public sealed class PostgresServer : IAsyncDisposable
         params string[] settings) => StartAsync(Path.GetTempPath(), entrance, address, settings);
 
     private static async Task<PostgresServer> StartAsync(string parent, IReadOnlyList<string> entrance,
-        IPAddress address, string[] settings)
+        IPAddress address, string[] settings, bool isUnrelated = false)
     {
         PostgresServer server = await MakeAsync(parent, settings, entrance, address);
         try
         {
-            await PostgresBinaries.RunAsync(PostgresBinaries.Command("initdb", "-D", server.Data, "-U", Administrator,
-                "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync"));
+            if (isUnrelated) await PostgresData.InitializeAsync(server.Data);
+            else await PostgresData.CopyOrInitializeAsync(server.Data);
             if (entrance.Count > 0)
                 await File.AppendAllTextAsync(Path.Combine(server.Data, "pg_hba.conf"), "host all all all trust\n");
             await server.StartAgainAsync();
