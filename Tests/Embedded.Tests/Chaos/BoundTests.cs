@@ -31,9 +31,10 @@ public sealed class BoundTests : IDisposable
         Assert.Contains("kill: it does not come back", result.Failures);
         Assert.Contains("clients' last calls do not end after 0 s", result.Failures);
 
-        Task Dies(Random random, Action<string> say, CancellationToken cancellation)
+        async Task Dies(Random random, Action<string> say, CancellationToken cancellation)
         {
             host.GoDown();
+            await host.Blocked;
             throw new TimeoutException("it does not come back");
         }
     }

@@ -38,6 +38,7 @@ internal sealed class FakeHost : IChaosHost
     public bool IsDisposed { get; private set; }
 
     private readonly Dictionary<string, string?> _frozen = [];
+    private readonly TaskCompletionSource _blocked = NewGate();
     private volatile TaskCompletionSource _up = NewGate();
     private int _writes;
 
@@ -45,6 +46,9 @@ internal sealed class FakeHost : IChaosHost
 
     /// <summary>Blocks all calls from now on.</summary>
     public void GoDown() => _up = NewGate();
+
+    /// <summary>Completes when the first call is blocked.</summary>
+    public Task Blocked => _blocked.Task;
 
     public Dictionary<string, Fault> Faults { get; init; } = [];
 
@@ -71,7 +75,9 @@ internal sealed class FakeHost : IChaosHost
     private async Task UpAsync()
     {
         await Task.Yield();
-        await _up.Task;
+        Task up = _up.Task;
+        if (!up.IsCompleted) _blocked.TrySetResult();
+        await up;
     }
 
     private void Write(string key, Func<string?, string?> change, bool isAppend = false)
