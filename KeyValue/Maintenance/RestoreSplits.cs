@@ -26,7 +26,8 @@ internal sealed class RestoreSplits(KvClient client)
     }
 
     /// <summary>
-    /// Performs the splits, skipping any that are refused or slow. The controller splits large groups later anyway.
+    /// Performs the splits. If one is refused or times out, the remaining splits of that range are abandoned too.
+    /// The controller splits large groups later anyway.
     /// </summary>
     public async Task RunAsync(CancellationToken token)
     {

@@ -136,6 +136,6 @@ internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions option
     [LoggerMessage(181, LogLevel.Warning, "{Node}: its disk has room for writes again")]
     private static partial void LogRoom(ILogger logger, NodeName node);
 
-    [LoggerMessage(182, LogLevel.Warning, "{Node}: cannot refuse writes before its disk is full: {Why}")]
+    [LoggerMessage(182, LogLevel.Warning, "{Node}: cannot measure free space, so writes may fill the disk: {Why}")]
     private static partial void LogNotMeasured(ILogger logger, NodeName node, string why);
 }

@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The keys locked by prepared transactions. A key in a condition blocks writers, and a key that will be written also
-/// blocks readers. This is only an index: between entries, it can be rebuilt from the prepared parts alone.
+/// The keys locked by prepared transactions. A key that a transaction only checks is locked against writes. A key that
+/// it will write is also locked against reads. This is only an index: between entries, it can be rebuilt
+/// from the prepared parts alone.
 /// </summary>
 /// <remarks>
 /// A prepare can lock only keys that were already free at the start of its log entry. Otherwise busy clients could

@@ -49,7 +49,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, TimeSpan now, FaultP
     /// </summary>
     public bool ProbeIsOut { get; private set; }
 
-    /// <summary>The last round started before the probe was sent.</summary>
+    /// <summary>The number of the latest heartbeat round when the probe was sent.</summary>
     public ulong ProbeRound { get; private set; }
 
     /// <summary>

@@ -96,8 +96,7 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         _ => true,
     };
 
-    /// <summary>Draws administration requests in rounds. Each round has every kind once, and some kinds more
-    /// often.</summary>
+    /// <summary>Draws administration requests in rounds. Each round has every enabled kind at least once.</summary>
     private static void DrawAsked(SimulationOptions options, Random random, List<Fault> faults)
     {
         FaultKind[] round =
