@@ -89,6 +89,9 @@ public sealed class RaftTestCluster : IAsyncLifetime
     {
         // If a silo cannot stop, only this test fails, and the others continue.
         await Cluster.StopAllSilosAsync().WaitAsync(StopDeadline);
+        // Orleans' test cluster does not keep track of silos that were started again.
+        foreach (InProcessSiloHandle silo in _restarted.Values.Where(silo => silo.IsActive))
+            await Cluster.StopSiloAsync(silo).WaitAsync(StopDeadline);
         await Cluster.DisposeAsync().AsTask().WaitAsync(StopDeadline);
         Directory.Delete(_directory, recursive: true);
     }
