@@ -8,19 +8,16 @@ namespace Orleans.Raft.Orleans.Tests;
 /// A short run of the ledger tool, which kills silo processes during writes and checks that no acknowledged write is
 /// lost.
 /// </summary>
-public sealed class LedgerTests(ITestOutputHelper output) : IDisposable
+[Collection(nameof(SharedSilos))]
+public sealed class LedgerTests(SharedSilos shared, ITestOutputHelper output)
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("ledger-").FullName;
-
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
-
     /// <summary>Kills all silos at once. <see cref="SiloDeathTests"/> kills one at a time.</summary>
     [Fact]
     public async Task No_acknowledged_write_is_lost_when_all_silos_are_killed_at_once()
     {
         const ulong Seed = 5;
         int kills = Effort.Of(1, thorough: 3), acknowledgements = 400 * kills;
-        await using var host = new SiloHost(_directory, KillMode.All);
+        await using var host = new SiloHost(await shared.TakeAsync(), KillMode.All);
         var run = new LedgerRun(host, new LedgerBook(Seed), kills, acknowledgements, output.WriteLine);
         LedgerResult result = await run.RunAsync();
         output.WriteLine($"seed {Seed}: {result.Acknowledged} acknowledged of {result.Written} written "

@@ -7,17 +7,13 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Checks transactions, versions, deadlines and a watch on silo processes.</summary>
-public sealed class SerializabilityTests(ITestOutputHelper output) : IDisposable
+[Collection(nameof(SharedSilos))]
+public sealed class SerializabilityTests(SharedSilos shared, ITestOutputHelper output)
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("serializable-").FullName;
-
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
-
     [Fact]
     public async Task Transactions_are_strictly_serializable_while_groups_split_and_a_silo_is_killed()
     {
-        using var silos = new SiloCluster(_directory);
-        await StartAsync();
+        SiloCluster silos = await shared.TakeAsync();
         await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(silos.Gateways));
         output.WriteLine(
             await new TransactionScenario(client.Store, client.Administration).RunAsync(KillAsync, _ => StartAsync()));

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Orleans.Raft.Client;
 using Orleans.Raft.Core;
 using Orleans.Raft.Histories;
@@ -11,7 +12,8 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Kills silo processes while clients use them.</summary>
-public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper output)
+[Collection(nameof(SharedSilos))]
+public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("death-").FullName;
@@ -19,11 +21,8 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task Writes_continue_when_a_silo_is_killed_and_no_acknowledged_write_is_lost()
-    {
-        using var silos = new SiloCluster(_directory);
-        await RunAsync(silos, "local disks", holdersAsync: null);
-    }
+    public async Task Writes_continue_when_a_silo_is_killed_and_no_acknowledged_write_is_lost() =>
+        await RunAsync(await shared.TakeAsync(), "local disks", holdersAsync: null);
 
     [PostgresFact]
     public async Task The_slot_of_a_killed_silo_continues_on_another_and_no_acknowledged_write_is_lost()
@@ -44,10 +43,10 @@ public sealed class SiloDeathTests(PostgresFixture server, ITestOutputHelper out
         silos.StartMissing();
         await silos.ReadyAsync();
         await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(silos.Gateways));
-        // The load uses keys of two groups. Each of the four groups also has a client that writes one key.
-        var load = new HistoryLoad(client.Store,
-            HistoryLoadOptions.For(await client.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z"));
-        string[] keys = ["!probe", "Aprobe", "Zprobe", "zprobe"];
+        // The load uses keys of two groups. Every group also has a client that writes one key near the group's start.
+        ClusterStatus status = await client.Administration.GetStatusAsync();
+        var load = new HistoryLoad(client.Store, HistoryLoadOptions.For(status, "W", "X", "Y", "x", "z"));
+        string[] keys = [.. status.Groups.Select(group => $"{Encoding.ASCII.GetString(group.Start.Span)}!probe")];
         GroupProbe[] writers = [.. keys.Select((key, i) => ProbeOf(100 + i, key, writes: true))];
         using var stop = new CancellationTokenSource();
         Task running = Task.WhenAll(writers.Select(writer => writer.RunAsync(stop.Token)));

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Ledger;
 
@@ -20,7 +21,9 @@ internal static class LedgerProgram
         var book = new LedgerBook(plan.Seed);
         var watch = Stopwatch.StartNew();
         LedgerResult result;
-        await using (ILedgerHost store = MakeHost(plan.Host, directory))
+        using (SiloCluster? silos = plan.Host == "embedded" ? null : new SiloCluster(directory))
+        await using (ILedgerHost store = silos is null ? new EmbeddedHost(directory)
+            : new SiloHost(silos, plan.Host == "silos" ? KillMode.One : KillMode.All))
             result = await new LedgerRun(store, book, plan.Kills, plan.Acknowledgements, Console.WriteLine).RunAsync();
         foreach (string lost in result.Lost) Console.WriteLine($"LOST {lost}");
         TimeSpan slowest = result.Recoveries.DefaultIfEmpty().Max();
@@ -37,11 +40,4 @@ internal static class LedgerProgram
         else Console.WriteLine($"data kept in {directory}");
         return result.Lost.Count == 0 && !isLate ? 0 : 1;
     }
-
-    private static ILedgerHost MakeHost(string kind, string directory) => kind switch
-    {
-        "embedded" => new EmbeddedHost(directory),
-        "silos" => new SiloHost(directory, KillMode.One),
-        _ => new SiloHost(directory, KillMode.All),
-    };
 }

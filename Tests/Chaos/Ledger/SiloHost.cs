@@ -13,35 +13,34 @@ public enum KillMode
 }
 
 /// <summary>Three silo processes on this machine, and the <c>kv</c> tool's shell as their client.</summary>
-public sealed class SiloHost(string directory, KillMode mode) : ILedgerHost
+/// <param name="silos">The caller disposes of them.</param>
+public sealed class SiloHost(SiloCluster silos, KillMode mode) : ILedgerHost
 {
-    private readonly SiloCluster _silos = new(directory);
     private ShellProcess? _shell;
 
     public KillReach Reach => mode == KillMode.All ? KillReach.Store : KillReach.Part;
 
     public async Task<ShellProcess> StartAsync()
     {
-        bool isFirst = _silos.IsNew;
-        _silos.StartMissing();
+        bool isFirst = silos.IsNew;
+        silos.StartMissing();
         // Writes can go on while one silo restarts. If all were down, writes must wait until they are ready.
-        if (isFirst || mode == KillMode.All) await _silos.ReadyAsync();
+        if (isFirst || mode == KillMode.All) await silos.ReadyAsync();
         if (_shell is not { IsRunning: true })
-            _shell = ShellProcess.Start(ProgramFiles.Find("Client"), ["--gateways", _silos.Gateways]);
+            _shell = ShellProcess.Start(ProgramFiles.Find("Client"), ["--gateways", silos.Gateways]);
         return _shell;
     }
 
     public async Task KillAsync(LedgerBook book)
     {
-        await _silos.ReadyAsync();
-        if (mode == KillMode.One) _silos.Kill(book.Draw(0, SiloCluster.Count - 1));
-        else for (int silo = 0; silo < SiloCluster.Count; silo++) _silos.Kill(silo);
+        await silos.ReadyAsync();
+        if (mode == KillMode.One) silos.Kill(book.Draw(0, SiloCluster.Count - 1));
+        else for (int silo = 0; silo < SiloCluster.Count; silo++) silos.Kill(silo);
     }
 
     public ValueTask DisposeAsync()
     {
         _shell?.Dispose();
-        _silos.Dispose();
         return ValueTask.CompletedTask;
     }
 }
