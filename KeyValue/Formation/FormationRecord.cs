@@ -116,8 +116,10 @@ public sealed record FormationRecord(
             || (version == VersionWithFirstNewGroup && FormationCodec.ReadFlag(reader));
         GroupDescriptor? meta = hasMeta ? GroupDescriptor.Decode(FormationCodec.ReadBlock(reader)) : null;
         uint? firstNewGroup = version == VersionWithFirstNewGroup ? reader.ReadUInt32() : null;
-        if (meta is not null && (meta.Group != GroupId.Meta || meta.Replicas.Count == 0))
+        if (meta is not null && meta.Group != GroupId.Meta)
             throw new FormationException($"The formation record names {meta.Group} as the meta group.");
+        if (meta is { Replicas.Count: 0 })
+            throw new FormationException("The formation record lists no replica of the meta group.");
         if (version == VersionWithMembers && members.SequenceEqual(nodes))
             throw new FormationException(
                 "The formation record is malformed: it has a separate member list that is identical to its "

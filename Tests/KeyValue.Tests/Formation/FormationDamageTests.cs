@@ -69,6 +69,8 @@ public sealed class FormationDamageTests
         Assert.Equal(moved.Members, read.Members);
         Assert.Throws<FormationException>(() => FormationRecord.Decode(
             (moved with { Meta = moved.Groups[0] }).Encode()));
+        Assert.Contains("no replica of the meta group", Assert.Throws<FormationException>(() => FormationRecord.Decode(
+            (moved with { Meta = moved.Meta! with { Replicas = [] } }).Encode())).Message, StringComparison.Ordinal);
         foreach (FormationRecord kept in new[] { grown, moved })
         {
             FormationRecord joined = kept with { FirstNewGroup = 17 };
