@@ -4,48 +4,66 @@ using System.Runtime.Intrinsics.X86;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Prefetches the memory that a batch of writes will touch, for all keys together. Otherwise each write would wait for
-/// memory several times in turn. This is only a hint, and does nothing on processors without prefetching.
+/// Finds the rows of the next few commands together, and prefetches the memory that they will touch. Otherwise each
+/// write would wait for memory several times in turn. The write can then skip its own search of the tree. This only
+/// saves time, and never changes what a command does.
 /// </summary>
 internal sealed class MapWarmer
 {
-    private const int PlacesKept = 1024;
+    /// <summary>The most commands at a time. More would push their own rows out of the processor's cache.</summary>
+    public const int Capacity = 16;
 
-    private (MapLeaf Leaf, int At, int KeyStart, int KeyLength)[] _places = new (MapLeaf, int, int, int)[64];
+    private readonly Place[] _places = new Place[Capacity];
     private int _count;
+    private int _begun;
 
     public static bool IsUseful => Sse.IsSupported;
 
-    /// <summary>Prefetches the leaf that a key belongs in.</summary>
+    /// <summary>Whether some command that was added has not begun.</summary>
+    public bool HasNext => _begun < _count;
+
+    /// <summary>The leaf of the first key of the command that began last; empty if it is unknown.</summary>
+    public LeafHint Hint => _begun == 0 ? default : _places[_begun - 1].Hint;
+
+    /// <summary>Forgets all commands.</summary>
+    public void Clear()
+    {
+        _places.AsSpan(0, _count).Clear();
+        (_count, _begun) = (0, 0);
+    }
+
+    /// <summary>Adds a command, and prefetches the leaf that its first key belongs in.</summary>
     /// <param name="source">Holds the key; the same for all keys until <see cref="Finish"/>.</param>
     public void Add(OrderedMap map, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key)
     {
-        if (_count == _places.Length) Array.Resize(ref _places, 2 * _count);
-        MapLeaf leaf = map.LeafOf(key);
-        leaf.FetchForFind();
+        LeafHint hint = map.HintOf(key);
+        hint.Leaf!.FetchForFind();
         source.Overlaps(key, out int start);
-        _places[_count++] = (leaf, -1, start, key.Length);
+        _places[_count++] = new Place { Hint = hint, KeyStart = start, KeyLength = key.Length };
     }
 
-    /// <summary>Prefetches the values of all added keys, and forgets the keys.</summary>
+    /// <summary>Adds a command that has no key.</summary>
+    public void AddEmpty() => _count++;
+
+    /// <summary>Prefetches the values of all added keys.</summary>
     public void Finish(ReadOnlySpan<byte> source)
     {
-        Span<(MapLeaf Leaf, int At, int KeyStart, int KeyLength)> places = _places.AsSpan(0, _count);
-        foreach (ref (MapLeaf Leaf, int At, int KeyStart, int KeyLength) place in places)
+        Span<Place> places = _places.AsSpan(0, _count);
+        foreach (ref Place place in places)
         {
-            place.At = place.Leaf.Find(source.Slice(place.KeyStart, place.KeyLength));
+            place.At = place.Hint.Leaf?.Find(source.Slice(place.KeyStart, place.KeyLength)) ?? -1;
             if (place.At < 0) continue;
-            Fetch(ref place.Leaf.Values[place.At], Unsafe.SizeOf<object>());
-            place.Leaf.FetchMark(place.At);
+            Fetch(ref place.Hint.Leaf!.Values[place.At], Unsafe.SizeOf<object>());
+            place.Hint.Leaf.FetchMark(place.At);
         }
-        foreach (ref (MapLeaf Leaf, int At, int KeyStart, int KeyLength) place in places)
+        foreach (ref Place place in places)
         {
-            if (place.At >= 0) place.Leaf.FetchValue(place.At);
+            if (place.At >= 0) place.Hint.Leaf!.FetchValue(place.At);
         }
-        places.Clear();
-        _count = 0;
-        if (_places.Length > PlacesKept) _places = new (MapLeaf, int, int, int)[PlacesKept];
     }
+
+    /// <summary>Records that the next command begins.</summary>
+    public void BeginNext() => _begun++;
 
     /// <summary>Prefetches the cache lines of a run of bytes.</summary>
     public static unsafe void Fetch<T>(ref T first, int bytes)
@@ -54,5 +72,13 @@ internal sealed class MapWarmer
         // The garbage collector may move the object meanwhile. That is harmless, as a prefetch is only a hint.
         byte* at = (byte*)Unsafe.AsPointer(ref first);
         for (int offset = 0; offset < bytes; offset += LineBytes) Sse.Prefetch0(at + offset);
+    }
+
+    private struct Place
+    {
+        public LeafHint Hint;
+        public int At;
+        public int KeyStart;
+        public int KeyLength;
     }
 }

@@ -169,12 +169,9 @@ public sealed partial class GroupState
     private EntryEffects ApplyBatch(ReadOnlySpan<byte> payload, AnswerBatchWriter? answers)
     {
         var framing = new CommandBatchReader(payload);
-        bool warms = MapWarmer.IsUseful && framing.Count > 1;
         while (framing.MoveNext())
         {
-            if (warms) Warm(payload, framing.Operation);
         }
-        if (warms) _warmer.Finish(payload);
         if (framing.IsMalformed)
         {
             answers?.Add(AnswerStatus.Malformed);
@@ -182,8 +179,11 @@ public sealed partial class GroupState
         }
         int answersStart = answers?.Length ?? 0;
         var commands = new CommandBatchReader(payload);
+        CommandBatchReader ahead = commands;
+        bool warms = MapWarmer.IsUseful && commands.Count > 1;
         while (commands.MoveNext())
         {
+            if (warms) WarmNext(payload, ref ahead);
             // A split or merge step must be alone in its entry, so that the group's content at that step is
             // unambiguous.
             OperationKind? alone = commands is { Count: 1, Session.IsNone: true }
@@ -197,13 +197,26 @@ public sealed partial class GroupState
             else if (commands.Session.IsNone) ApplyUnsessioned(commands.Operation, answers);
             else Answer(ApplyInSession(in commands), answers, answersStart);
         }
+        _warmer.Clear();
         return new EntryEffects(framing.Count);
     }
 
-    private void Warm(ReadOnlySpan<byte> payload, ReadOnlySpan<byte> operation)
+    /// <summary>Moves the warmer on to the next command, and refills it when it has run out.</summary>
+    /// <param name="ahead">Positioned before the first command that the warmer has not seen.</param>
+    private void WarmNext(ReadOnlySpan<byte> payload, ref CommandBatchReader ahead)
     {
-        if (Operation.TryReadFirstKey(operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
-            _warmer.Add(_families[(int)family], payload, key);
+        if (!_warmer.HasNext)
+        {
+            _warmer.Clear();
+            for (int i = 0; i < MapWarmer.Capacity && ahead.MoveNext(); i++)
+            {
+                if (Operation.TryReadFirstKey(ahead.Operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
+                    _warmer.Add(_families[(int)family], payload, key);
+                else _warmer.AddEmpty();
+            }
+            _warmer.Finish(payload);
+        }
+        _warmer.BeginNext();
     }
 
     private void Answer(Outcome outcome, AnswerBatchWriter? answers, int answersStart)

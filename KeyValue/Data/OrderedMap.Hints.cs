@@ -1,0 +1,36 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Overwriting a row whose leaf was found earlier.</content>
+public sealed partial class OrderedMap
+{
+    // How many of the changes that Version counts were made by TryOverwrite.
+    private long _overwrites;
+
+    /// <summary>Invariant: no leaf leaves the tree while this number stays the same.</summary>
+    private long Shape => Version - _overwrites;
+
+    /// <summary>Finds the leaf that a key belongs in.</summary>
+    internal LeafHint HintOf(ReadOnlySpan<byte> key) => new(this, LeafOf(key), Shape);
+
+    /// <summary>
+    /// Overwrites a row without searching the tree. That is possible if the row is in the hint's leaf, and no branch
+    /// has to learn of a new size or deadline.
+    /// </summary>
+    /// <param name="hint">Any hint, even an outdated one or one of another key or map.</param>
+    /// <returns>False if nothing was changed, and the caller must use <c>Set</c>.</returns>
+    internal bool TryOverwrite(in LeafHint hint, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
+    {
+        if (hint.Map != this || hint.Shape != Shape || mark.DeadlineMilliseconds != 0) return false;
+        MapLeaf leaf = hint.Leaf!;
+        if (leaf.Stamp != _stamp) return false;
+        int at = leaf.Find(key);
+        if (at < 0 || leaf.Values[at].Length != value.Length) return false;
+        Version++;
+        _overwrites++;
+        leaf.SetValue(at, value, mark);
+        return true;
+    }
+}
+
+/// <summary>A leaf that was part of a map at some moment. The default value names no leaf.</summary>
+internal readonly record struct LeafHint(OrderedMap? Map, MapLeaf? Leaf, long Shape);

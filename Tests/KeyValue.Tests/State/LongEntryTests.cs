@@ -1,0 +1,68 @@
+using Xunit;
+
+namespace Orleans.Raft.KeyValue.Tests.State;
+
+/// <summary>
+/// A group finds the rows of an entry's commands before it applies them. An earlier command may then move or remove
+/// such a row.
+/// </summary>
+public sealed class LongEntryTests
+{
+    [Theory]
+    [InlineData(1, 5)]
+    [InlineData(2, 150)]
+    [InlineData(3, 1500)]
+    public void Commands_have_the_same_effect_in_one_entry_as_in_an_entry_each(int seed, int keys)
+    {
+        var random = new Random(seed);
+        TestGroup together = new TestGroup().Raised(), apart = new TestGroup().Raised();
+        SessionId session = together.Open();
+        var client = new TestClient(apart);
+        var entry = new CommandBatchWriter();
+        List<(uint Digest, GroupStateSnapshot Snapshot)> kept = [];
+        ulong sequence = 0;
+        for (int round = 0; round < 120; round++)
+        {
+            // The map grows and shrinks in turn, so that leaves are split and merged.
+            int deletesPercent = round / 30 % 2 == 0 ? 5 : 90;
+            List<Answer> expected = [];
+            entry.Reset();
+            ulong first = sequence + 1;
+            for (int left = random.Next(1, 10 * MapWarmer.Capacity); left > 0; left--)
+            {
+                byte[] operation = Draw(random, keys, deletesPercent);
+                entry.Add(session, ++sequence, first, operation);
+                expected.Add(client.Write(operation));
+            }
+            Assert.Equal(expected.Select(Describe), Answer.All(together.Apply(entry.ToArray())).Select(Describe));
+            Assert.Equal(apart.State.KeyValueBytes, together.State.KeyValueBytes);
+            if (round % 10 != 9) continue;
+            Assert.Equal(RowsOf(apart, keys), RowsOf(together, keys));
+            GroupStateSnapshot snapshot = together.State.Snapshot();
+            kept.Add((snapshot.Digest(), snapshot));
+        }
+        Assert.All(kept, then => Assert.Equal(then.Digest, then.Snapshot.Digest()));
+    }
+
+    private static byte[] Draw(Random random, int keys, int deletesPercent)
+    {
+        ColumnFamily family = random.Next(8) == 0 ? ColumnFamily.Lock : ColumnFamily.Default;
+        byte[] key = Bytes.Of($"{random.Next(keys)}");
+        byte[] value = Bytes.Of($"{random.Next(5, 100)}");
+        if (random.Next(100) < deletesPercent) return Operation.Delete(family, key);
+        return random.Next(20) switch
+        {
+            0 => Operation.Append(family, key, value),
+            1 => Operation.CompareAndSet(family, key, expected: null, value),
+            2 => Operation.Batch([new(key, value, family), new(Bytes.Of($"{random.Next(keys)}"), value)]),
+            _ => Operation.Put(family, key, value),
+        };
+    }
+
+    private static string Describe(Answer answer) => $"{answer.Status} {answer.Value} {answer.Version}";
+
+    private static IEnumerable<string> RowsOf(TestGroup rows, int keys) =>
+        from family in new[] { ColumnFamily.Default, ColumnFamily.Lock }
+        from key in Enumerable.Range(0, keys)
+        select Describe(rows.Row($"{key}", family));
+}
