@@ -10,19 +10,20 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class MapWarmer
 {
-    /// <summary>The most commands at a time. More would push their own rows out of the processor's cache.</summary>
+    /// <summary>With many more commands, the first rows would leave the cache before they are used.</summary>
     public const int Capacity = 16;
 
     private readonly Place[] _places = new Place[Capacity];
     private int _count;
     private int _begun;
 
+    /// <summary>Whether the processor can prefetch. If not, the warmer is not used.</summary>
     public static bool IsUseful => Sse.IsSupported;
 
-    /// <summary>Whether some command that was added has not begun.</summary>
+    /// <summary>Whether an added command is still to be applied.</summary>
     public bool HasNext => _begun < _count;
 
-    /// <summary>The leaf of the first key of the command that began last; empty if it is unknown.</summary>
+    /// <summary>The leaf for the current command's first key; empty if it is unknown.</summary>
     public LeafHint Hint => _begun == 0 ? default : _places[_begun - 1].Hint;
 
     /// <summary>Forgets all commands.</summary>
@@ -33,7 +34,7 @@ internal sealed class MapWarmer
     }
 
     /// <summary>Adds a command, and prefetches the leaf that its first key belongs in.</summary>
-    /// <param name="source">Holds the key; the same for all keys until <see cref="Finish"/>.</param>
+    /// <param name="source">Holds the key; the same for all keys until <see cref="FetchValues"/>.</param>
     public void Add(OrderedMap map, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key)
     {
         LeafHint hint = map.HintOf(key);
@@ -43,10 +44,10 @@ internal sealed class MapWarmer
     }
 
     /// <summary>Adds a command that has no key.</summary>
-    public void AddEmpty() => _count++;
+    public void AddKeyless() => _count++;
 
     /// <summary>Prefetches the values of all added keys.</summary>
-    public void Finish(ReadOnlySpan<byte> source)
+    public void FetchValues(ReadOnlySpan<byte> source)
     {
         Span<Place> places = _places.AsSpan(0, _count);
         foreach (ref Place place in places)
@@ -62,7 +63,7 @@ internal sealed class MapWarmer
         }
     }
 
-    /// <summary>Records that the next command begins.</summary>
+    /// <summary>Makes the next command the current one.</summary>
     public void BeginNext() => _begun++;
 
     /// <summary>Prefetches the cache lines of a run of bytes.</summary>

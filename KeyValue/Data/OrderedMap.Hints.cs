@@ -6,21 +6,24 @@ public sealed partial class OrderedMap
     // How many of the changes that Version counts were made by TryOverwrite.
     private long _overwrites;
 
-    /// <summary>Invariant: no leaf leaves the tree while this number stays the same.</summary>
-    private long Shape => Version - _overwrites;
+    /// <summary>
+    /// Counts all changes except those of <see cref="TryOverwrite"/>. Invariant: no leaf leaves the tree while this
+    /// number stays the same.
+    /// </summary>
+    private long OtherChanges => Version - _overwrites;
 
     /// <summary>Finds the leaf that a key belongs in.</summary>
-    internal LeafHint HintOf(ReadOnlySpan<byte> key) => new(this, LeafOf(key), Shape);
+    internal LeafHint HintOf(ReadOnlySpan<byte> key) => new(this, LeafOf(key), OtherChanges);
 
     /// <summary>
-    /// Overwrites a row without searching the tree. That is possible if the row is in the hint's leaf, and no branch
-    /// has to learn of a new size or deadline.
+    /// Overwrites a row without searching the tree. The row must be in the hint's leaf, and no snapshot may share that
+    /// leaf. The value must keep its size and get no deadline, because the branches above the leaf record both.
     /// </summary>
     /// <param name="hint">Any hint, even an outdated one or one of another key or map.</param>
     /// <returns>False if nothing was changed, and the caller must use <c>Set</c>.</returns>
     internal bool TryOverwrite(in LeafHint hint, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
     {
-        if (hint.Map != this || hint.Shape != Shape || mark.DeadlineMilliseconds != 0) return false;
+        if (hint.Map != this || hint.OtherChanges != OtherChanges || mark.DeadlineMilliseconds != 0) return false;
         MapLeaf leaf = hint.Leaf!;
         if (leaf.Stamp != _stamp) return false;
         int at = leaf.Find(key);
@@ -33,4 +36,4 @@ public sealed partial class OrderedMap
 }
 
 /// <summary>A leaf that was part of a map at some moment. The default value names no leaf.</summary>
-internal readonly record struct LeafHint(OrderedMap? Map, MapLeaf? Leaf, long Shape);
+internal readonly record struct LeafHint(OrderedMap? Map, MapLeaf? Leaf, long OtherChanges);

@@ -168,6 +168,7 @@ public sealed partial class GroupState
 
     private EntryEffects ApplyBatch(ReadOnlySpan<byte> payload, AnswerBatchWriter? answers)
     {
+        // Check the whole framing first, so that a malformed entry changes nothing.
         var framing = new CommandBatchReader(payload);
         while (framing.MoveNext())
         {
@@ -212,9 +213,9 @@ public sealed partial class GroupState
             {
                 if (Operation.TryReadFirstKey(ahead.Operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
                     _warmer.Add(_families[(int)family], payload, key);
-                else _warmer.AddEmpty();
+                else _warmer.AddKeyless();
             }
-            _warmer.Finish(payload);
+            _warmer.FetchValues(payload);
         }
         _warmer.BeginNext();
     }

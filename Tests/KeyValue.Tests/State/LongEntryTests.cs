@@ -12,7 +12,7 @@ public sealed class LongEntryTests
     [InlineData(1, 5)]
     [InlineData(2, 150)]
     [InlineData(3, 1500)]
-    public void Commands_have_the_same_effect_in_one_entry_as_in_an_entry_each(int seed, int keys)
+    public void Commands_have_the_same_effect_in_one_entry_as_in_separate_entries(int seed, int keys)
     {
         var random = new Random(seed);
         TestGroup together = new TestGroup().Raised(), apart = new TestGroup().Raised();
@@ -41,7 +41,28 @@ public sealed class LongEntryTests
             GroupStateSnapshot snapshot = together.State.Snapshot();
             kept.Add((snapshot.Digest(), snapshot));
         }
-        Assert.All(kept, then => Assert.Equal(then.Digest, then.Snapshot.Digest()));
+        Assert.All(kept, earlier => Assert.Equal(earlier.Digest, earlier.Snapshot.Digest()));
+    }
+
+    [Fact]
+    public void A_put_is_kept_although_an_earlier_command_merged_its_leaf_away()
+    {
+        TestGroup group = new TestGroup().Raised();
+        var client = new TestClient(group);
+        // Ascending keys fill one leaf and start a second one, which gets only the last key.
+        string[] keys = [.. Enumerable.Range(0, MapNode.Capacity + 1).Select(number => $"{number:D3}")];
+        foreach (string key in keys) client.Put(key, "old");
+        // One more delete will make the first leaf small enough to take in the second.
+        foreach (string key in keys[MapNode.MergeBelow..^1]) client.Delete(key);
+
+        SessionId session = group.Open();
+        var entry = new CommandBatchWriter();
+        entry.Add(session, 1, 1, Operation.Delete(ColumnFamily.Default, Bytes.Of(keys[0])));
+        entry.Add(session, 2, 1, Operation.Put(ColumnFamily.Default, Bytes.Of(keys[^1]), Bytes.Of("new")));
+        group.Apply(entry.ToArray());
+        // Both leaves hold the same array, so only the version shows which of them was written.
+        Answer row = group.Row(keys[^1]);
+        Assert.Equal(("new", group.State.LastVersion), (row.Value, row.Version.Version));
     }
 
     private static byte[] Draw(Random random, int keys, int deletesPercent)
@@ -61,8 +82,8 @@ public sealed class LongEntryTests
 
     private static string Describe(Answer answer) => $"{answer.Status} {answer.Value} {answer.Version}";
 
-    private static IEnumerable<string> RowsOf(TestGroup rows, int keys) =>
+    private static IEnumerable<string> RowsOf(TestGroup owner, int keys) =>
         from family in new[] { ColumnFamily.Default, ColumnFamily.Lock }
         from key in Enumerable.Range(0, keys)
-        select Describe(rows.Row($"{key}", family));
+        select Describe(owner.Row($"{key}", family));
 }
