@@ -6,8 +6,8 @@ namespace Orleans.Raft.Orleans.Tests;
 internal static class ChildRuntime
 {
     /// <summary>
-    /// The programs run for only seconds. Recompiling their hot code costs more than it saves, and so does the fresh
-    /// memory that <c>./test</c> gives to long-running processes.
+    /// The programs run for only seconds. Recompiling their hot code costs more than it saves. They also do not need
+    /// the 256 MiB that <c>./test</c> lets a process allocate between collections.
     /// </summary>
     [ModuleInitializer]
     internal static void Configure()

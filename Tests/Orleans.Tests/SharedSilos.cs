@@ -10,8 +10,8 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class SharedSilos : IDisposable
 {
     /// <summary>
-    /// How long a stopping silo may wait for others to take over its leadership. A silo that does not wait stops well
-    /// within this time.
+    /// How long a stopping silo may wait for others to take over its leadership. <see cref="StopTogetherTests"/>
+    /// needs this long limit to tell a silo that waits from one that does not.
     /// </summary>
     public static readonly TimeSpan StopWithin = TimeSpan.FromSeconds(40);
 

@@ -67,8 +67,9 @@ public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, I
             // The first silo also keeps the table of slots.
             foreach (int victim in Effort.OneOrAll([0, SiloCluster.Count - 1], 0))
             {
-                await RaftTestCluster.WaitAsync("each silo has a slot, and all replicas live", async () =>
-                    await AreEvenAsync() && AreAllLive(await client.Administration.GetStatusAsync(), []));
+                await RaftTestCluster.WaitAsync("the victim has work, and all replicas live", async () =>
+                    await client.Administration.GetStatusAsync() is var now && AreAllLive(now, [])
+                    && await HasWorkAsync(victim, now));
                 await answeredAsync(Effort.Scaled(250));
                 string times = await KillAsync(silos, victim, client.Administration, writers, holdersAsync);
                 output.WriteLine($"time SIGKILL of {SiloCluster.NameOf(victim)}, replicas on {name}: {times}");
@@ -81,8 +82,10 @@ public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, I
         GroupProbe ProbeOf(int number, string key, bool writes) =>
             new(client.Store, load.History, number, key, writes);
 
-        async Task<bool> AreEvenAsync() => holdersAsync is null
-            || (await holdersAsync()).Values.Distinct().Count() == SiloCluster.Count;
+        // A silo that was just started leads no group and has no slot, so killing it would prove little.
+        async Task<bool> HasWorkAsync(int silo, ClusterStatus now) => holdersAsync is null
+            ? now.Groups.Any(group => group.Leader?.Value == SiloCluster.NameOf(silo))
+            : (await holdersAsync()).Values.Distinct().Count() == SiloCluster.Count;
     }
 
     /// <summary>

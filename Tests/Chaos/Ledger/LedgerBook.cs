@@ -6,7 +6,7 @@ namespace Orleans.Raft.Ledger;
 public sealed class LedgerBook(ulong seed)
 {
     /// <summary>The first characters of keys, used in turn.</summary>
-    public const string FirstCharacters = "!0@APZ_aqz~";
+    public const string FirstCharacters = "!0@AHPZ_aqz~";
 
     private readonly List<bool> _acknowledged = [];
     private readonly Random _random = new((int)seed);

@@ -13,7 +13,7 @@ public enum KillMode
 }
 
 /// <summary>Three silo processes on this machine, and the <c>kv</c> tool's shell as their client.</summary>
-/// <param name="silos">The caller disposes of them.</param>
+/// <param name="silos">The cluster. The caller disposes of it.</param>
 public sealed class SiloHost(SiloCluster silos, KillMode mode) : ILedgerHost
 {
     private ShellProcess? _shell;
