@@ -11,7 +11,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class MapWarmer
 {
     /// <summary>With many more commands, the first rows would leave the cache before they are used.</summary>
-    public const int Capacity = 16;
+    public const int Capacity = 64;
 
     private readonly Place[] _places = new Place[Capacity];
     private int _count;
