@@ -1,13 +1,11 @@
 using System.Globalization;
+using Orleans.Raft.Chaos;
 
 namespace Orleans.Raft.Ledger;
 
 /// <summary>Records the writes and their acknowledgements, in a process that is never killed.</summary>
 public sealed class LedgerBook(ulong seed)
 {
-    /// <summary>The first characters of keys, used in turn.</summary>
-    public const string FirstCharacters = "!0@AHPZ_aqz~";
-
     private readonly List<bool> _acknowledged = [];
     private readonly Random _random = new((int)seed);
 
@@ -34,7 +32,7 @@ public sealed class LedgerBook(ulong seed)
 
     /// <summary>The key of a write. The keys cover all groups of a store whose ranges divide printable ASCII.</summary>
     public static string KeyOf(int write) =>
-        FirstCharacters[write % FirstCharacters.Length] + write.ToString("d8", CultureInfo.InvariantCulture);
+        Keys.FirstCharacters[write % Keys.FirstCharacters.Length] + write.ToString("d8", CultureInfo.InvariantCulture);
 
     public string ValueOf(int write) => $"v{seed}-{write}";
 

@@ -20,10 +20,10 @@ internal static class LedgerProgram
         string directory = plan.Data ?? Directory.CreateTempSubdirectory("ledger-").FullName;
         var book = new LedgerBook(plan.Seed);
         var watch = Stopwatch.StartNew();
+        KillMode mode = plan.Host == "silos" ? KillMode.One : KillMode.All;
         LedgerResult result;
         using (SiloCluster? silos = plan.Host == "embedded" ? null : new SiloCluster(directory))
-        await using (ILedgerHost store = silos is null ? new EmbeddedHost(directory)
-            : new SiloHost(silos, plan.Host == "silos" ? KillMode.One : KillMode.All))
+        await using (ILedgerHost store = silos is null ? new EmbeddedHost(directory) : new SiloHost(silos, mode))
             result = await new LedgerRun(store, book, plan.Kills, plan.Acknowledgements, Console.WriteLine).RunAsync();
         foreach (string lost in result.Lost) Console.WriteLine($"LOST {lost}");
         TimeSpan slowest = result.Recoveries.DefaultIfEmpty().Max();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orleans.Raft.Chaos;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Ledger;
@@ -88,7 +89,7 @@ public sealed class LedgerRun(ILedgerHost host, LedgerBook book, int kills, int 
         }
         if (host.Reach != KillReach.Part) shell = await host.StartAsync();
         long start = Stopwatch.GetTimestamp();
-        while (_recovered.Count < LedgerBook.FirstCharacters.Length)
+        while (_recovered.Count < Keys.FirstCharacters.Length)
         {
             if (Stopwatch.GetElapsedTime(start) > RecoveryDeadline)
             {
