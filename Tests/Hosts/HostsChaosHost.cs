@@ -125,9 +125,9 @@ internal sealed class HostsChaosHost : IChaosHost
         IReadOnlyList<string> entrance = _network.Entrance(DatabaseHost);
         _server = await PostgresServer.StartOnAsync(entrance,
             HostNetwork.AddressOf(DatabaseHost, _options.IsIPv6));
-        SlotLayout layout = await SlotLayout.MakeAsync(_server, "silos", Path.Combine(_directory, "slots.json"),
-            _options.Hosts);
         bool hasSlots = _options.Database == DatabaseUse.Slots;
+        SlotLayout layout = await SlotLayout.MakeAsync(_server, "silos", Path.Combine(_directory, "slots.json"),
+            slots: hasSlots ? _options.Hosts : 0);
         string[] command =
         [
             .. entrance, "dotnet", ProgramFiles.Find("Silo"), "init-database", "--database", layout.Database,

@@ -27,7 +27,8 @@ public sealed class PostgresFixture : IAsyncLifetime
     /// <summary>Makes an empty database.</summary>
     /// <returns>Its connection string. It has a password, which the server ignores and no message may show.</returns>
     public async Task<string> CreateDatabaseAsync() =>
-        await Server.CreateDatabaseAsync($"test{Interlocked.Increment(ref _databases)}") + ";Password=not-to-be-told";
+        await Server.CreatePooledDatabaseAsync($"test{Interlocked.Increment(ref _databases)}")
+        + ";Password=not-to-be-told";
 
     /// <summary>Creates the databases that silos with three slots need.</summary>
     /// <param name="file">Where to write the file that names the slots.</param>

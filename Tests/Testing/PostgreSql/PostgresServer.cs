@@ -212,6 +212,13 @@ public sealed class PostgresServer : IAsyncDisposable
         return ConnectionString(name, name);
     }
 
+    /// <summary>
+    /// Like <see cref="CreateDatabaseAsync"/>, but connections are pooled, as they are for silos in production. Without
+    /// a pool, the server starts a process for each of Orleans' queries.
+    /// </summary>
+    public async Task<string> CreatePooledDatabaseAsync(string name) =>
+        (await CreateDatabaseAsync(name)).Replace(";Pooling=false", "", StringComparison.Ordinal);
+
     /// <summary>Changes a setting of the whole server and waits until new connections have it.</summary>
     public async Task SetAsync(string setting, string value)
     {

@@ -33,7 +33,7 @@ public sealed partial class SlotLayout
     /// <param name="file">Where to write the list of slots.</param>
     public static async Task<SlotLayout> MakeAsync(PostgresServer server, string name, string file, int slots)
     {
-        string database = await server.CreateDatabaseAsync(name);
+        string database = await server.CreatePooledDatabaseAsync(name);
         var rows = new Dictionary<string, object>();
         for (int i = 1; i <= slots; i++)
         {
