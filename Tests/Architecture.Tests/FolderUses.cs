@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -14,6 +15,8 @@ internal sealed class FolderUses
             .Where(path => Path.GetFileName(path).StartsWith("System.", StringComparison.Ordinal))
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
+
+    private static readonly ConcurrentDictionary<string, FolderUses> Known = [];
 
     private readonly Dictionary<(string User, string Used), SortedSet<string>> _uses = [];
 
@@ -39,7 +42,7 @@ internal sealed class FolderUses
         }
     }
 
-    public static FolderUses Of(string project) => new(project);
+    public static FolderUses Of(string project) => Known.GetOrAdd(project, static name => new FolderUses(name));
 
     public IEnumerable<string> Folders => _uses.Keys.SelectMany(pair => new[] { pair.User, pair.Used }).Distinct().Order();
 

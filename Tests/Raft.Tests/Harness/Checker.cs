@@ -11,6 +11,7 @@ internal sealed class Checker
     private readonly Dictionary<EntryId, (Term Before, LogEntry Entry)> _entries = [];
     private readonly Dictionary<ReplicaId, (RaftNode Node, Term Term, LogIndex Commit)> _seen = [];
     private readonly Dictionary<LogIndex, LogEntry> _committed = [];
+    private readonly Dictionary<EntryId, Configuration> _configurations = [];
     private EntryId _lastCommitted;
     private Term _newestLeaderTerm;
     private bool _hasConfigurations;
@@ -178,7 +179,9 @@ internal sealed class Checker
         LogIndex index = node.LastEntry.Index;
         while (index >= node.FirstKept && node.Log[index].Kind != EntryKind.Configuration) index = index.Previous();
         if (index < node.FirstKept) return;
-        Configuration latest = Replica.Decoded(node.Log[index]);
+        EntryId id = node.Log[index].Id;
+        if (!_configurations.TryGetValue(id, out Configuration? latest))
+            _configurations[id] = latest = Replica.Decoded(node.Log[index]);
         Check.That(node.Configuration.Equals(latest),
             $"{replica.Id} goes by {node.Configuration}; its log ends with {latest} at {index}");
     }

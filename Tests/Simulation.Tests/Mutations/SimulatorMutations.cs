@@ -25,6 +25,16 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     /// </summary>
     private const int ShortSeeds = 6;
 
+    /// <summary>
+    /// Where the short runs begin for bugs that the first seeds miss. If a change to the store outdates a seed, the
+    /// test only takes longer.
+    /// </summary>
+    private static readonly Dictionary<FaultPoint, ulong> FirstShortSeeds = new()
+    {
+        [FaultPoint.RetryAppliedTwice] = 7,
+        [FaultPoint.SplitReplayResetsChild] = 14,
+    };
+
     public static TheoryData<string> OftenFound =>
     [
         .. File.ReadLines(Path.Combine(ProgramFiles.Repository!, "Tests/Simulation.Tests/Mutations/README.md"))
@@ -42,8 +52,9 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     public void The_simulator_finds_the_bug(string bug)
     {
         var options = new SimulationOptions { Bug = Enum.Parse<FaultPoint>(bug), Storage = SimulatedStorage.Disks };
+        ulong firstShort = FirstShortSeeds.GetValueOrDefault(options.Bug.Value, 1UL);
         SimulationResult? found =
-            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(6) }, firstSeed: 1, ShortSeeds, workers: 1)
+            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(6) }, firstShort, ShortSeeds, workers: 1)
             ?? BugHunt.Find(options, firstSeed: 1, Seeds, workers: 1);
         Assert.True(found is not null, $"{bug} was not found by seeds 1 to {Seeds}. Look with: "
             + $"dotnet run --project Tests/Simulator -c Release -- --bug {bug} --storage disks --seeds 200");
