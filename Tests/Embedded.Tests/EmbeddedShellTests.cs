@@ -4,13 +4,12 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Tests the shell with the embedded host and real files.</summary>
-public sealed class EmbeddedShellTests : ShellContract
+public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
+    : ShellContract, IClassFixture<SharedEmbeddedCluster>
 {
-    private readonly TemporaryCluster _cluster = new();
+    protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();
 
-    protected override Task<ShellHost> StartHostAsync() => _cluster.StartHostAsync();
-
-    protected override async Task StopHostAsync() => await _cluster.DisposeAsync();
+    protected override Task StopHostAsync() => Task.CompletedTask;
 }
 
 /// <summary>Tests the shell's commands while no node answers.</summary>

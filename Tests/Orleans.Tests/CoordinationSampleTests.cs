@@ -1,4 +1,5 @@
 using Orleans.Raft.Coordination;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -6,7 +7,7 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class CoordinationSampleTests(RaftTestCluster cluster) : IAsyncLifetime
 {
-    public Task InitializeAsync() => SharedCluster.EmptyAsync(cluster.Store);
+    public Task InitializeAsync() => cluster.Store.EmptyAsync();
 
     public Task DisposeAsync() => Task.CompletedTask;
 

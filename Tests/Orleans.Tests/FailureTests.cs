@@ -6,17 +6,18 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Tests silos and activations that stop and restart. Each test has its own cluster.</summary>
-public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
+/// <summary>Tests silos and activations that stop and restart.</summary>
+[Collection(nameof(SharedFailingCluster))]
+public sealed class FailureTests(SharedFailingCluster shared, ITestOutputHelper output) : IAsyncLifetime
 {
     /// <summary>A key in each of the four groups.</summary>
     private static readonly string[] Keys = ["!a", "Aa", "Ya", "za"];
 
-    private readonly RaftTestCluster _cluster = new();
+    private RaftTestCluster _cluster = null!;
 
-    public Task InitializeAsync() => _cluster.InitializeAsync();
+    public async Task InitializeAsync() => _cluster = await shared.TakeAsync();
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public Task DisposeAsync() => Task.CompletedTask;
 
     [Theory]
     [InlineData(0)]
@@ -28,6 +29,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         NodeName[] others = [.. RaftTestCluster.Names.Where(n => n != victim)];
         await PutAllAsync("before");
         ulong[][] incarnations = [.. others.Select(_cluster.IncarnationsOf)];
+        Dictionary<GroupId, int>[] activations = [.. others.Select(ActivationsOf)];
 
         await _cluster.KillAsync(victim);
         long killed = Stopwatch.GetTimestamp();
@@ -48,7 +50,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine($"time until the silo that came back had all writes: {caughtUp.TotalMilliseconds:F0} ms");
         foreach (string key in Keys) Assert.Equal("after", await GetAsync(key));
         Assert.Equal(incarnations, others.Select(_cluster.IncarnationsOf));
-        Assert.All(others, n => Assert.All(_cluster.NodeOf(n).View().Peers, p => Assert.Equal(1, p.Activations)));
+        Assert.Equal(activations, others.Select(ActivationsOf));
     }
 
     [Fact]
@@ -58,7 +60,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(Enumerable.Range(0, Writes)
             .Select(i => PutAsync($"{(char)(0x21 + i % 94)}{i}", $"value {i}")));
         await Task.WhenAll(RaftTestCluster.Names.Select(_cluster.KillAsync));
-        await Task.WhenAll(RaftTestCluster.Names.Select(_cluster.StartAsync));
+        await _cluster.StartKilledAsync();
         TimeSpan back = await RaftTestCluster.WaitAsync("the client reaches the cluster again", async () =>
         {
             try
@@ -83,6 +85,7 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         NodeName silo = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
         StoreNode store = _cluster.NodeOf(silo).Store!;
         Replica first = store.Find(group)!;
+        Dictionary<GroupId, int> activations = ActivationsOf(silo);
 
         // Simulate a second activation, which begins by opening the replica.
         Replica second = await store.OpenReplicaAsync(group, TaskScheduler.Default);
@@ -99,9 +102,13 @@ public sealed class FailureTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine($"time until the silo activated the replica again: {renewed.TotalMilliseconds:F0} ms");
         await PutAllAsync("after");
         await RaftTestCluster.WaitAsync("the new activation has all writes", () => AllAppliedAsync(silo));
-        Assert.Equal(2, _cluster.NodeOf(silo).View().Peers.Single(p => p.Group == 1).Activations);
-        Assert.All(_cluster.NodeOf(silo).View().Peers.Where(p => p.Group != 1), p => Assert.Equal(1, p.Activations));
+        activations[group]++;
+        Assert.Equal(activations, ActivationsOf(silo));
     }
+
+    /// <summary>How often a silo has activated its replica of each group.</summary>
+    private Dictionary<GroupId, int> ActivationsOf(NodeName silo) =>
+        _cluster.NodeOf(silo).View().Peers.ToDictionary(peer => new GroupId(peer.Group), peer => peer.Activations);
 
     private async Task<bool> AllAppliedAsync(NodeName silo)
     {

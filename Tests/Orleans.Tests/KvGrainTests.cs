@@ -1,6 +1,7 @@
 using System.Text;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -10,7 +11,7 @@ public sealed class KvGrainTests(RaftTestCluster cluster) : IAsyncLifetime
 {
     private IKvGrain Kv => cluster.Client.GetGrain<IKvGrain>(0);
 
-    public Task InitializeAsync() => SharedCluster.EmptyAsync(cluster.Store);
+    public Task InitializeAsync() => cluster.Store.EmptyAsync();
 
     public Task DisposeAsync() => Task.CompletedTask;
 

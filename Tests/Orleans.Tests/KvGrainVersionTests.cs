@@ -1,5 +1,6 @@
 using System.Text;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -14,7 +15,7 @@ public sealed class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetim
 
     private IKvGrain Kv => cluster.Client.GetGrain<IKvGrain>(0);
 
-    public Task InitializeAsync() => SharedCluster.EmptyAsync(cluster.Store);
+    public Task InitializeAsync() => cluster.Store.EmptyAsync();
 
     public Task DisposeAsync() => _deadline.CancelAsync();
 

@@ -9,15 +9,16 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Checks the history of an Orleans client and three silos, of which one is killed and started
 /// again.</summary>
-public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifetime
+[Collection(nameof(SharedFailingCluster))]
+public sealed class LinearizabilityTests(SharedFailingCluster shared, ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly int Operations = Effort.Scaled(6_000);
 
-    private readonly RaftTestCluster _cluster = new();
+    private RaftTestCluster _cluster = null!;
 
-    public Task InitializeAsync() => _cluster.InitializeAsync();
+    public async Task InitializeAsync() => _cluster = await shared.TakeAsync();
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
     public async Task The_history_is_linearizable_while_a_leaders_silo_is_killed_and_restarted()

@@ -13,11 +13,11 @@ public sealed class LongTestsFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
-        nameof(HostsRunTests), nameof(SharedSilos), nameof(SlotTests), nameof(SiloProcessTests),
+        nameof(HostsRunTests), nameof(SharedSilos), nameof(SharedSlots), nameof(SiloProcessTests),
         nameof(SilosRunTests), DockerTests.Publishing, nameof(SiloStopTests), nameof(PostgresClusterTests),
         nameof(RollingRestartTests), nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
         nameof(OrderedStartTests), nameof(NetworkTests), nameof(SeedGroupTests), nameof(LostSeedsTests),
-        nameof(SecuritySettingsTests), nameof(SharedCluster),
+        nameof(SharedFailingCluster), nameof(SecuritySettingsTests), nameof(SharedCluster),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>

@@ -1,4 +1,3 @@
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -10,7 +9,7 @@ public sealed class OrleansShellTests(RaftTestCluster cluster) : ShellContract
 {
     protected override async Task<ShellHost> StartHostAsync()
     {
-        await SharedCluster.EmptyAsync(cluster.Store);
+        await cluster.Store.EmptyAsync();
         return new ShellHost(cluster.Store, cluster.Administration, Faults: null, Nodes: null);
     }
 
@@ -23,7 +22,7 @@ public sealed class OrleansControllerTests(RaftTestCluster cluster) : ShellContr
 {
     protected override async Task<ShellHost> StartHostAsync()
     {
-        await SharedCluster.EmptyAsync(cluster.Store);
+        await cluster.Store.EmptyAsync();
         return new ShellHost(cluster.Store, cluster.Administration, Faults: null, Nodes: null);
     }
 
@@ -60,16 +59,4 @@ public sealed class OrleansMergeTests : ShellMergeContract
 
 /// <summary>Test classes that can share a cluster because none of them breaks it.</summary>
 [CollectionDefinition(nameof(SharedCluster))]
-public sealed class SharedCluster : ICollectionFixture<RaftTestCluster>
-{
-    public static async Task EmptyAsync(IKeyValueStore store)
-    {
-        foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
-        {
-            var deletions = new List<Task>();
-            await foreach (KeyValueEntry row in store.ScanAsync(default, default, new ScanOptions(family)))
-                deletions.Add(store.DeleteAsync(row.Key, family));
-            await Task.WhenAll(deletions);
-        }
-    }
-}
+public sealed class SharedCluster : ICollectionFixture<RaftTestCluster>;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -26,7 +27,8 @@ public sealed class RaftTestCluster : IAsyncLifetime
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("orleans-").FullName;
-
+    private readonly ConcurrentDictionary<NodeName, InProcessSiloHandle> _restarted = [];
+    private readonly ConcurrentDictionary<NodeName, bool> _killed = [];
     private InProcessTestCluster? _cluster;
 
     /// <summary>The names that the test host gives to the silos.</summary>
@@ -96,16 +98,18 @@ public sealed class RaftTestCluster : IAsyncLifetime
         Directory.Delete(_directory, recursive: true);
     }
 
+    internal T ServiceOf<T>(NodeName silo) where T : notnull =>
+        HandleOf(silo).SiloHost.Services.GetRequiredService<T>();
+
     /// <summary>The nodes that a silo hosts.</summary>
-    internal SiloNodes NodesOf(NodeName silo) => HandleOf(silo).SiloHost.Services.GetRequiredService<SiloNodes>();
+    internal SiloNodes NodesOf(NodeName silo) => ServiceOf<SiloNodes>(silo);
 
     /// <summary>The node that has the name of a silo.</summary>
     internal SiloNode NodeOf(NodeName silo) => NodesOf(silo).Find(silo)!;
 
-    internal SiloRoutes RoutesOf(NodeName silo) => HandleOf(silo).SiloHost.Services.GetRequiredService<SiloRoutes>();
+    internal SiloRoutes RoutesOf(NodeName silo) => ServiceOf<SiloRoutes>(silo);
 
-    internal IGrainFactory GrainsOf(NodeName silo) =>
-        HandleOf(silo).SiloHost.Services.GetRequiredService<IGrainFactory>();
+    internal IGrainFactory GrainsOf(NodeName silo) => ServiceOf<IGrainFactory>(silo);
 
     /// <summary>Calls a silo's IKvGrain directly, without the checks that a client makes before it sends.</summary>
     internal IKvGrain KvGrainOn(NodeName silo) =>
@@ -119,12 +123,12 @@ public sealed class RaftTestCluster : IAsyncLifetime
     /// <summary>Ends a silo at once, so that its store crashes.</summary>
     public Task KillAsync(NodeName silo)
     {
-        _killed.Add(silo);
+        _killed[silo] = true;
         return Cluster.KillSiloAsync(HandleOf(silo));
     }
 
     /// <summary>Makes a running silo declare a killed one dead, instead of waiting until probes fail.</summary>
-    internal Task DeclareDeadAsync(SiloAddress dead) => HandleOf(SiloNames.First(silo => !_killed.Contains(silo)))
+    internal Task DeclareDeadAsync(SiloAddress dead) => HandleOf(SiloNames.First(silo => !_killed.ContainsKey(silo)))
         .SiloHost.Services.GetRequiredService<IClusterMembershipService>().TryKill(dead);
 
     /// <summary>Starts a killed silo again and waits until it serves.</summary>
@@ -132,9 +136,12 @@ public sealed class RaftTestCluster : IAsyncLifetime
     {
         InProcessSiloHandle handle = await InProcessTestCluster.StartSiloAsync(Cluster, IndexOf(silo), Cluster.Options);
         _restarted[silo] = handle;
-        _killed.Remove(silo);
+        _killed.TryRemove(silo, out _);
         await NodesOf(silo).Serving.WaitAsync(Deadline);
     }
+
+    /// <summary>Starts every killed silo again and waits until they serve.</summary>
+    public Task StartKilledAsync() => Task.WhenAll(SiloNames.Where(_killed.ContainsKey).Select(StartAsync));
 
     /// <summary>Waits for a condition.</summary>
     /// <returns>How long the condition took.</returns>
@@ -152,9 +159,6 @@ public sealed class RaftTestCluster : IAsyncLifetime
 
     public static Task<TimeSpan> WaitAsync(string what, Func<bool> condition) =>
         WaitAsync(what, () => Task.FromResult(condition()));
-
-    private readonly Dictionary<NodeName, InProcessSiloHandle> _restarted = [];
-    private readonly HashSet<NodeName> _killed = [];
 
     private InProcessSiloHandle HandleOf(NodeName silo) => _restarted.GetValueOrDefault(silo)
         ?? Cluster.Silos.First(s => s.Name == silo.Value);

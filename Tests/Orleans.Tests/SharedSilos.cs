@@ -1,5 +1,6 @@
 using Orleans.Raft.Client;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -30,7 +31,7 @@ public sealed class SharedSilos : IDisposable
         await _silos.ReadyAsync();
         if (isNew) return _silos;
         await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(_silos.Gateways));
-        await SharedCluster.EmptyAsync(client.Store);
+        await client.Store.EmptyAsync();
         return _silos;
     }
 

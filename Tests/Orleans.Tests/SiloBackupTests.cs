@@ -15,7 +15,7 @@ public sealed class SiloBackupTests(RaftTestCluster cluster) : ShellTests
         Assert.StartsWith("backed up 3 rows", (await LinesAsync($"backup '{PathOf("all")}'"))[0]);
         await ExpectErrorAsync("Refused", $"restore '{PathOf("all")}'");
 
-        await SharedCluster.EmptyAsync(cluster.Store);
+        await cluster.Store.EmptyAsync();
         Assert.StartsWith("restored 3 rows", (await LinesAsync($"restore '{PathOf("all")}'"))[0]);
         Assert.Equal(before, await LinesAsync(Rows));
         // On a busy machine a node may count as absent for a while.
@@ -28,7 +28,7 @@ public sealed class SiloBackupTests(RaftTestCluster cluster) : ShellTests
 
     protected override async Task<ShellHost> StartHostAsync()
     {
-        await SharedCluster.EmptyAsync(cluster.Store);
+        await cluster.Store.EmptyAsync();
         return new ShellHost(cluster.Store, cluster.Administration, Faults: null, Nodes: null);
     }
 

@@ -32,6 +32,8 @@ public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, I
             ["init-database", "--database", slots.Database, "--slots", slots.File]);
         Assert.Equal((0, ""), (code, errors));
         using var silos = new SiloCluster(_directory, [.. slots.Arguments, "--verbose"]);
+        silos.StartMissing();
+        await silos.ReadyAsync();
         await RunAsync(silos, "PostgreSQL", slots.HoldersAsync);
     }
 
@@ -40,8 +42,6 @@ public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, I
     private async Task RunAsync(SiloCluster silos, string name,
         Func<Task<IReadOnlyDictionary<string, string>>>? holdersAsync)
     {
-        silos.StartMissing();
-        await silos.ReadyAsync();
         await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(silos.Gateways));
         // The load uses keys of two groups. Every group also has a client that writes one key near the group's start.
         ClusterStatus status = await client.Administration.GetStatusAsync();

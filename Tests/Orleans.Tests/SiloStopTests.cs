@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Orleans.Raft.Client;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -54,14 +56,16 @@ public sealed class SiloStopTests : IDisposable
     private async Task PutAsync(ProgramProcess silo)
     {
         Assert.Equal("ready silo-1", await silo.ReadLineAsync());
-        Assert.Equal((0, "OK\n", ""), await KvAsync("put", "a", "kept"));
+        await using StoreClient client = await ConnectAsync();
+        await client.Store.PutAsync("a", "kept");
     }
 
     private async Task RequireKeptAsync()
     {
         using ProgramProcess silo = Start();
         Assert.Equal("ready silo-1", await silo.ReadLineAsync());
-        Assert.Equal((0, "kept\n", ""), await KvAsync("get", "a"));
+        await using StoreClient client = await ConnectAsync();
+        Assert.Equal("kept", await client.Store.GetTextAsync("a"));
     }
 
     /// <summary>Locks the membership file, as another silo does while it writes.</summary>
@@ -74,6 +78,6 @@ public sealed class SiloStopTests : IDisposable
         $"{_gatewayPort}", .. more,
     ]);
 
-    private Task<(int ExitCode, string Output, string Errors)> KvAsync(params string[] command) =>
-        ProgramProcess.RunAsync("Client", ["--gateways", $"127.0.0.1:{_gatewayPort}", .. command]);
+    private Task<StoreClient> ConnectAsync() =>
+        StoreClient.ConnectAsync(client => client.UseGatewayHosts($"127.0.0.1:{_gatewayPort}"));
 }

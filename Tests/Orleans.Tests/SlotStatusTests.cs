@@ -5,12 +5,13 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests what the status says about slots.</summary>
-public sealed class SlotStatusTests
+[Collection(nameof(SharedSlots))]
+public sealed class SlotStatusTests(SharedSlots shared)
 {
     [Fact]
     public async Task The_status_says_which_silo_hosts_which_slot_and_which_database_does_not_answer()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
+        SlotTestCluster cluster = await shared.TakeAsync();
         NodeName[] silos = cluster.Silos.SiloNames;
         ClusterStatus status = await cluster.Silos.Administration.GetStatusAsync();
         Assert.Equal(SlotTestCluster.Slots.Select(slot => cluster.HostsOf(slot, silos).Single().Value),
@@ -31,13 +32,13 @@ public sealed class SlotStatusTests
         cluster.Databases[slot].IsDown = false;
         await RaftTestCluster.WaitAsync("the silo is ready again", () => host.WhyNotReady is null);
     }
+}
 
+/// <summary>Tests the status of silos that keep their replicas on their own disks.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class StatusWithoutSlotsTests(RaftTestCluster cluster)
+{
     [Fact]
-    public async Task Without_slots_the_status_names_no_hosts()
-    {
-        var silos = new RaftTestCluster();
-        await silos.InitializeAsync();
-        Assert.All((await silos.Administration.GetStatusAsync()).Nodes, node => Assert.Null(node.Silo));
-        await silos.DisposeAsync();
-    }
+    public async Task Without_slots_the_status_names_no_hosts() =>
+        Assert.All((await cluster.Administration.GetStatusAsync()).Nodes, node => Assert.Null(node.Silo));
 }

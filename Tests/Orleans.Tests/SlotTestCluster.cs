@@ -63,10 +63,7 @@ internal sealed class SlotTestCluster : IAsyncDisposable
         {
             await cluster.Silos.InitializeAsync();
             // The first silo to start may have taken all slots.
-            await RaftTestCluster.WaitAsync("the slots are even",
-                () => cluster.Counts(cluster.Silos.SiloNames) is var counts && counts.Sum() == Slots.Length
-                    && counts[^1] - counts[0] <= 1);
-            await RaftTestCluster.WaitAsync("all replicas of all slots live", cluster.AllLiveAsync);
+            await cluster.SettleAsync();
         }
         catch
         {
@@ -77,6 +74,14 @@ internal sealed class SlotTestCluster : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync() => await Silos.DisposeAsync();
+
+    /// <summary>Waits until the slots are spread evenly over all silos, and all their replicas run.</summary>
+    public async Task SettleAsync()
+    {
+        await RaftTestCluster.WaitAsync("the slots are even",
+            () => Counts(Silos.SiloNames) is var counts && counts.Sum() == Slots.Length && counts[^1] - counts[0] <= 1);
+        await RaftTestCluster.WaitAsync("all replicas of all slots live", AllLiveAsync);
+    }
 
     /// <summary>Kills a silo, and makes the others declare it dead.</summary>
     public async Task KillAsync(NodeName silo)

@@ -13,7 +13,8 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// Tests slots. A slot is a store node whose storage is not tied to one silo, so it can move between silos.
 /// </summary>
-public sealed class SlotTests(ITestOutputHelper output)
+[Collection(nameof(SharedSlots))]
+public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
 {
     private static readonly int Operations = Effort.Scaled(2_000);
 
@@ -23,7 +24,9 @@ public sealed class SlotTests(ITestOutputHelper output)
     public async Task The_slot_of_a_dead_silo_moves_to_another_and_back_and_the_history_is_linearizable(
         bool inDirectories)
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3, inDirectories);
+        await using SlotTestCluster? own =
+            inDirectories ? await SlotTestCluster.StartAsync(silos: 3, inDirectories) : null;
+        SlotTestCluster cluster = own ?? await shared.TakeAsync();
         NodeName[] silos = cluster.Silos.SiloNames;
         Assert.Equal([1, 1, 1], cluster.Counts(silos));
         var options = HistoryLoadOptions.For(
@@ -33,7 +36,7 @@ public sealed class SlotTests(ITestOutputHelper output)
         {
             await answeredAsync(Effort.Scaled(400));
             // The first silo also hosts the slot registry.
-            foreach (NodeName victim in silos[..2])
+            foreach (NodeName victim in Effort.OneOrAll(silos[..2], inDirectories ? 1 : 0))
             {
                 NodeName slot = cluster.Silos.NodesOf(victim).Hosted.Single().Name;
                 NodeName[] others = [.. silos.Where(silo => silo != victim)];
@@ -59,7 +62,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     [Fact]
     public async Task If_two_silos_host_a_slot_only_one_continues_and_the_history_is_linearizable()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
+        SlotTestCluster cluster = await shared.TakeAsync();
         output.WriteLine($"time {await HostTwiceAsync(cluster, Operations)}");
     }
 
@@ -98,7 +101,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     [Fact]
     public async Task Every_silo_finds_the_registry_wherever_it_moves()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
+        SlotTestCluster cluster = await shared.TakeAsync();
         NodeName[] silos = cluster.Silos.SiloNames;
         await cluster.KillAsync(silos[0]);
         await cluster.KillAsync(silos[1]);
@@ -117,7 +120,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     [Fact]
     public async Task A_registry_that_is_not_on_the_first_silo_neither_answers_nor_changes_anything()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 2);
+        SlotTestCluster cluster = await shared.TakeAsync();
         NodeName[] silos = cluster.Silos.SiloNames;
         var newcomer = new SlotCandidate(new SlotHolder("newcomer", "nowhere"), [new SlotRow("slot-4", "")]);
         ISlotRegistryGrain RegistryOf(NodeName silo) =>
@@ -137,7 +140,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     [Fact]
     public async Task If_the_registry_loses_its_table_it_makes_a_new_one_that_all_silos_accept()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
+        SlotTestCluster cluster = await shared.TakeAsync();
         NodeName[] left = cluster.Silos.SiloNames[1..];
         cluster.Registry.Forget();
         await cluster.KillAsync(cluster.Silos.SiloNames[0]);
@@ -196,7 +199,7 @@ public sealed class SlotTests(ITestOutputHelper output)
     [Fact]
     public async Task Slots_keep_serving_without_the_registry_which_recovers_when_its_storage_is_back()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
+        SlotTestCluster cluster = await shared.TakeAsync();
         NodeName[] silos = cluster.Silos.SiloNames;
         IKvGrain grain = cluster.Silos.Client.GetGrain<IKvGrain>(0);
         ulong[][] incarnations = Incarnations(silos);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -8,7 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class TransactionTests(RaftTestCluster cluster) : IAsyncLifetime
 {
-    public Task InitializeAsync() => SharedCluster.EmptyAsync(cluster.Store);
+    public Task InitializeAsync() => cluster.Store.EmptyAsync();
 
     public Task DisposeAsync() => Task.CompletedTask;
 

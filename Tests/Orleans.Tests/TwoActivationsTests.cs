@@ -11,7 +11,8 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests two activations of one replica under load, on real storage. On a disk, one silo may activate a
 /// replica twice. In PostgreSQL, two silos may activate it.</summary>
-public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelper output)
+[Collection(nameof(SharedFailingCluster))]
+public sealed class TwoActivationsTests(SharedFailingCluster shared, PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>
 {
     private static readonly int Operations = Effort.Scaled(2_000);
@@ -37,27 +38,19 @@ public sealed class TwoActivationsTests(PostgresFixture server, ITestOutputHelpe
     [Fact]
     public async Task If_two_activations_open_one_disk_only_one_continues_and_the_history_is_linearizable()
     {
-        var silos = new RaftTestCluster();
-        await silos.InitializeAsync();
-        try
+        RaftTestCluster silos = await shared.TakeAsync();
+        var options = HistoryLoadOptions.For(await silos.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
+        var load = new HistoryLoad(silos.Store, options);
+        await load.RunWhileAsync(Operations, async answeredAsync =>
         {
-            var options = HistoryLoadOptions.For(await silos.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
-            var load = new HistoryLoad(silos.Store, options);
-            await load.RunWhileAsync(Operations, async answeredAsync =>
+            foreach (NodeName silo in RaftTestCluster.Names)
             {
-                foreach (NodeName silo in RaftTestCluster.Names)
-                {
-                    await answeredAsync(Effort.Scaled(300));
-                    await Task.WhenAll(silos.NodeOf(silo).Store!.OwnGroups
-                        .Select(group => ActivateTwiceAsync(silos.NodeOf(silo).Store!, group)));
-                }
-            });
-            output.WriteLine($"time {load.Judge("two activations on a disk")}");
-        }
-        finally
-        {
-            await silos.DisposeAsync();
-        }
+                await answeredAsync(Effort.Scaled(300));
+                await Task.WhenAll(silos.NodeOf(silo).Store!.OwnGroups
+                    .Select(group => ActivateTwiceAsync(silos.NodeOf(silo).Store!, group)));
+            }
+        });
+        output.WriteLine($"time {load.Judge("two activations on a disk")}");
     }
 
     /// <summary>

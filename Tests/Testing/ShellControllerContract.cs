@@ -4,11 +4,28 @@ using Xunit;
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// Tests the shell's controller commands on every host. Each test has a cluster of its own, of three nodes and four
-/// groups or more.
+/// Tests the shell's controller commands on every host. The cluster has at least three nodes and four groups.
 /// </summary>
 public abstract class ShellControllerContract : ShellTests
 {
+    [Fact]
+    public async Task Merging_the_last_group_or_an_unknown_group_is_refused()
+    {
+        string last = (await LinesAsync("groups"))[^1].Split(' ')[1];
+        await ExpectErrorAsync("NoNeighbour", $"merge {last}");
+        await ExpectErrorAsync("UnknownGroup", "merge g4000");
+    }
+
+    [Fact]
+    public async Task Merging_groups_that_are_not_neighbours_is_refused()
+    {
+        string[] names = [.. (await LinesAsync("groups")).Select(line => line.Split(' ')[1])];
+        await ExpectErrorAsync("Refused", $"merge {names[0]} --with {names[2]}");
+        await ExpectErrorAsync("Refused", $"merge {names[0]} --with g4000");
+        await ExpectErrorAsync("Refused", $"merge {names[1]} --with {names[0]}");
+        Assert.Equal(names, (await LinesAsync("groups")).Select(line => line.Split(' ')[1]));
+    }
+
     [Fact]
     public async Task Groups_and_nodes_print_one_line_per_item()
     {
@@ -159,14 +176,6 @@ public abstract class ShellSplitContract : ShellTests
 public abstract class ShellMergeContract : ShellTests
 {
     [Fact]
-    public async Task Merging_the_last_group_or_an_unknown_group_is_refused()
-    {
-        string last = (await LinesAsync("groups"))[^1].Split(' ')[1];
-        await ExpectErrorAsync("NoNeighbour", $"merge {last}");
-        await ExpectErrorAsync("UnknownGroup", "merge g4000");
-    }
-
-    [Fact]
     public async Task Two_neighbours_become_one_group()
     {
         string[] before = await LinesAsync("groups");
@@ -181,16 +190,6 @@ public abstract class ShellMergeContract : ShellTests
         // Repeating the command, as after a lost answer, must not merge a third group.
         await RunJobAsync($"merge {left} --with {right}");
         Assert.Equal(after.Length, (await LinesAsync("groups")).Length);
-    }
-
-    [Fact]
-    public async Task Groups_that_are_not_neighbours_are_refused()
-    {
-        string[] names = [.. (await LinesAsync("groups")).Select(line => line.Split(' ')[1])];
-        await ExpectErrorAsync("Refused", $"merge {names[0]} --with {names[2]}");
-        await ExpectErrorAsync("Refused", $"merge {names[0]} --with g4000");
-        await ExpectErrorAsync("Refused", $"merge {names[1]} --with {names[0]}");
-        Assert.Equal(names, (await LinesAsync("groups")).Select(line => line.Split(' ')[1]));
     }
 
     [Fact]

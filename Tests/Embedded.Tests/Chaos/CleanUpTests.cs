@@ -8,6 +8,7 @@ namespace Orleans.Raft.Chaos.Tests;
 public sealed class CleanUpTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("clean-up-").FullName;
     private Process? _run;
@@ -47,7 +48,8 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "started");
         HashSet<int> before = [.. ProcessesOfTheRun().Select(process => process.Id)];
         await ReadUntilAsync(run, "kill: the whole process");
-        WaitUntil("the store is being started", () => ProcessesOfTheRun().Any(process => !before.Contains(process.Id)));
+        await WaitUntilAsync("the store is being started",
+            () => ProcessesOfTheRun().Any(process => !before.Contains(process.Id)));
         using (Process kill = Process.Start("kill", ["-TERM", $"{run.Id}"])) await kill.WaitForExitAsync();
         await ReadUntilAsync(run, "interrupted");
         await run.WaitForExitAsync().WaitAsync(Deadline);
@@ -68,7 +70,7 @@ public sealed class CleanUpTests : IDisposable
         while (ProcessesOfTheRun() is { Count: > 0 } left)
         {
             Assert.True(watch.Elapsed < Deadline, $"still there: {string.Join("; ", left)}");
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
+            await Task.Delay(Poll);
         }
     }
 
@@ -114,7 +116,7 @@ public sealed class CleanUpTests : IDisposable
         Assert.Equal(mebibytes, (SmallDiskFault.DiskBytes(TimeSpan.FromSeconds(seconds), rate) >> 20) + 1);
 
     [Fact]
-    public void A_stopped_process_goes_on_when_it_is_continued()
+    public async Task A_stopped_process_goes_on_when_it_is_continued()
     {
         if (!OperatingSystem.IsLinux()) return;
         using Process cat = Process.Start(new ProcessStartInfo("cat")
@@ -123,7 +125,7 @@ public sealed class CleanUpTests : IDisposable
             RedirectStandardOutput = true,
         })!;
         cat.StandardInput.AutoFlush = true;
-        using (PausedProcess.Stop(cat.Id)) WaitUntil("cat is stopped", () => StateOf(cat.Id) == 'T');
+        using (PausedProcess.Stop(cat.Id)) await WaitUntilAsync("cat is stopped", () => StateOf(cat.Id) == 'T');
         cat.StandardInput.WriteLine("still there");
         Assert.Equal("still there", cat.StandardOutput.ReadLine());
         cat.StandardInput.Close();
@@ -205,9 +207,13 @@ public sealed class CleanUpTests : IDisposable
         return stat[stat.LastIndexOf(')') + 2];
     }
 
-    private static void WaitUntil(string what, Func<bool> condition)
+    private static async Task WaitUntilAsync(string what, Func<bool> condition)
     {
         var watch = Stopwatch.StartNew();
-        while (!condition()) Assert.True(watch.Elapsed < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
+        while (!condition())
+        {
+            Assert.True(watch.Elapsed < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
+            await Task.Delay(Poll);
+        }
     }
 }
