@@ -18,7 +18,8 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(2);
 
     private readonly SlotHolder _self = new(self.Name, self.SiloAddress.ToParsableString());
-    private readonly SlotRegistryClient _registry = new(places, silos, grains, logger);
+    private readonly SlotRegistryClient _registry =
+        new(places, silos, silo => grains.GetGrain<ISlotRegistryGrain>(silo), TimeProvider.System, logger);
     private readonly CancellationTokenSource _stopping = new();
 
     // The work that is under way, at most one task for each slot.

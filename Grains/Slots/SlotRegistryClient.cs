@@ -6,13 +6,20 @@ namespace Orleans.Raft.Grains;
 /// Long-polls the registry for the table of which silo holds which slot, and keeps <see cref="NodePlaces"/> up to date.
 /// Each poll is called a question. Thread-safe.
 /// </summary>
-internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos, IGrainFactory grains, ILogger logger)
-    : IDisposable
+/// <param name="registryOf">Finds the registry on the silo of a name.</param>
+internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
+    Func<string, ISlotRegistryGrain> registryOf, TimeProvider time, ILogger logger) : IDisposable
 {
     /// <summary>How long to wait before retrying when the registry did not answer.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// A registry that has no newer table answers null after its whole wait. One that answers null sooner than this is
+    /// not in charge of the table, so its answer says nothing about the table.
+    /// </summary>
+    private static readonly TimeSpan WholeWait = SlotRegistryGrain.WaitLimit * 0.9;
 
     private readonly Lock _lock = new();
 
@@ -25,7 +32,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     private SiloAddress? _asked;
 
     private ISlotRegistryGrain Registry => silos.First is { } first
-        ? grains.GetGrain<ISlotRegistryGrain>(first.Name)
+        ? registryOf(first.Name)
         : throw new SiloUnavailableException("No silo is up.");
 
     /// <summary>The number of the question that was asked last.</summary>
@@ -39,7 +46,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
 
     public void Dispose() => _asking?.Dispose();
 
-    /// <summary>Whether the registry has answered a question with a higher number than the given one.</summary>
+    /// <summary>Whether the registry in charge has answered a question with a higher number than this.</summary>
     public bool HasAnsweredAfter(long question) => Interlocked.Read(ref _lastAnswered) > question;
 
     /// <summary>Keeps asking for the table until <paramref name="stopping"/> is cancelled.</summary>
@@ -48,21 +55,23 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
         while (!stopping.IsCancellationRequested)
         {
             (long question, CancellationToken asking) = BeginQuestion(stopping);
-            long start = TimeProvider.System.GetTimestamp();
+            long start = time.GetTimestamp();
             Task<SlotTable?> call = WaitForTableAsync(self);
-            await ((Task)call).WaitAsync(AnswerLimit, asking)
+            await ((Task)call).WaitAsync(AnswerLimit, time, asking)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (call.IsCompletedSuccessfully)
             {
                 SlotTable? table = await call;
                 if (table is not null) places.Learn(table);
-                Interlocked.Exchange(ref _lastAnswered, question);
-                // An immediate null means that the silo we asked is not in charge of the table. Pause before retrying,
-                // because this silo may not know yet where the table has moved.
-                if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
+                if (table is not null || time.GetElapsedTime(start) >= WholeWait)
+                {
+                    Interlocked.Exchange(ref _lastAnswered, question);
+                    continue;
+                }
             }
             if (call.IsFaulted) SlotLog.NoTable(logger, self.Silo.Silo, call.Exception!.InnerException!.Message);
-            await Task.Delay(RetryPause, stopping)
+            // This silo may not know yet where the table has moved.
+            await Task.Delay(RetryPause, time, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
