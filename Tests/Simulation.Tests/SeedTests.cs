@@ -63,7 +63,7 @@ public class FreshSeedTests(ITestOutputHelper output)
     {
         ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
         output.WriteLine($"fresh seed {seed} (run {number})");
-        var duration = TimeSpan.FromSeconds(Effort.Of(10, thorough: 60));
+        var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
         SeedRun.RequireOk(new SimulationOptions { Seed = seed, Duration = duration }, output);
     }
 }
