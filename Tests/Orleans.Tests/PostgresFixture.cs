@@ -24,7 +24,7 @@ public sealed class PostgresFixture : IAsyncLifetime
         if (_server is { } server) await server.DisposeAsync();
     }
 
-    /// <summary>Makes an empty database.</summary>
+    /// <summary>Makes an empty database whose connections are pooled.</summary>
     /// <returns>Its connection string. It has a password, which the server ignores and no message may show.</returns>
     public async Task<string> CreateDatabaseAsync() =>
         await Server.CreatePooledDatabaseAsync($"test{Interlocked.Increment(ref _databases)}")

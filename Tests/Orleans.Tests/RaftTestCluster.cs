@@ -98,22 +98,20 @@ public sealed class RaftTestCluster : IAsyncLifetime
         Directory.Delete(_directory, recursive: true);
     }
 
-    internal T ServiceOf<T>(NodeName silo) where T : notnull =>
-        HandleOf(silo).SiloHost.Services.GetRequiredService<T>();
+    internal IServiceProvider ServicesOf(NodeName silo) => HandleOf(silo).SiloHost.Services;
 
     /// <summary>The nodes that a silo hosts.</summary>
-    internal SiloNodes NodesOf(NodeName silo) => ServiceOf<SiloNodes>(silo);
+    internal SiloNodes NodesOf(NodeName silo) => ServicesOf(silo).GetRequiredService<SiloNodes>();
 
     /// <summary>The node that has the name of a silo.</summary>
     internal SiloNode NodeOf(NodeName silo) => NodesOf(silo).Find(silo)!;
 
-    internal SiloRoutes RoutesOf(NodeName silo) => ServiceOf<SiloRoutes>(silo);
+    internal SiloRoutes RoutesOf(NodeName silo) => ServicesOf(silo).GetRequiredService<SiloRoutes>();
 
-    internal IGrainFactory GrainsOf(NodeName silo) => ServiceOf<IGrainFactory>(silo);
+    internal IGrainFactory GrainsOf(NodeName silo) => ServicesOf(silo).GetRequiredService<IGrainFactory>();
 
     /// <summary>Calls a silo's IKvGrain directly, without the checks that a client makes before it sends.</summary>
-    internal IKvGrain KvGrainOn(NodeName silo) =>
-        ActivatorUtilities.CreateInstance<KvGrain>(HandleOf(silo).SiloHost.Services);
+    internal IKvGrain KvGrainOn(NodeName silo) => ActivatorUtilities.CreateInstance<KvGrain>(ServicesOf(silo));
 
     internal SiloAddress AddressOf(NodeName silo) => HandleOf(silo).SiloAddress;
 
@@ -142,6 +140,11 @@ public sealed class RaftTestCluster : IAsyncLifetime
 
     /// <summary>Starts every killed silo again and waits until they serve.</summary>
     public Task StartKilledAsync() => Task.WhenAll(SiloNames.Where(_killed.ContainsKey).Select(StartAsync));
+
+    /// <summary>Whether three nodes answer, and each has a replica of every group that leads or follows.</summary>
+    public static bool AreAllLive(ClusterStatus status) => status.Nodes.Count(node => node.IsUp) == Names.Count
+        && status.Groups.All(group => group.Leader is not null && status.Replicas.Count(replica =>
+            replica.Group == group.Group && replica.Role is "leader" or "follower") == Names.Count);
 
     /// <summary>Waits for a condition.</summary>
     /// <returns>How long the condition took.</returns>

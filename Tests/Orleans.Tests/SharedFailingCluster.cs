@@ -19,7 +19,7 @@ public sealed class SharedFailingCluster : IAsyncLifetime
     {
         await _cluster.StartKilledAsync();
         await RaftTestCluster.WaitAsync("all replicas live",
-            async () => SlotTestCluster.AreAllLive(await _cluster.Administration.GetStatusAsync()));
+            async () => RaftTestCluster.AreAllLive(await _cluster.Administration.GetStatusAsync()));
         await _cluster.Store.EmptyAsync();
         return _cluster;
     }

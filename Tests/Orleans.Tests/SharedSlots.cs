@@ -4,7 +4,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>
 /// Three silos in this process with three slots in simulated databases, which tests use one after the other. A test may
-/// kill silos, and make the registry and the databases fail. The next test repairs that, and finds the store empty.
+/// kill silos, and make the databases fail. The next test repairs that, and finds the store empty.
 /// </summary>
 public sealed class SharedSlots : IAsyncLifetime
 {
@@ -17,7 +17,6 @@ public sealed class SharedSlots : IAsyncLifetime
     /// <summary>Returns the cluster once each silo hosts one slot, all replicas run, and the store is empty.</summary>
     internal async Task<SlotTestCluster> TakeAsync()
     {
-        _cluster.Registry.IsLost = false;
         foreach (SimulatedDatabase database in _cluster.Databases.Values) database.IsDown = false;
         await _cluster.Silos.StartKilledAsync();
         await _cluster.SettleAsync();

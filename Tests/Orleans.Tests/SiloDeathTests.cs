@@ -116,6 +116,6 @@ public sealed class SiloDeathTests(SharedSilos shared, PostgresFixture server, I
 
     /// <summary>Whether every group has all its replicas, and each replica has the committed entries.</summary>
     private static bool AreAllLive(ClusterStatus status, Dictionary<GroupId, LogIndex> committed) =>
-        SlotTestCluster.AreAllLive(status) && status.Replicas.All(replica =>
+        RaftTestCluster.AreAllLive(status) && status.Replicas.All(replica =>
             !committed.TryGetValue(replica.Group, out LogIndex index) || replica.Applied >= index);
 }

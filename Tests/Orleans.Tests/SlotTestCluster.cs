@@ -99,12 +99,7 @@ internal sealed class SlotTestCluster : IAsyncDisposable
     public int[] Counts(IEnumerable<NodeName> silos) =>
         [.. silos.Select(silo => Silos.NodesOf(silo).Hosted.Count).Order()];
 
-    public async Task<bool> AllLiveAsync() => AreAllLive(await Silos.Administration.GetStatusAsync());
-
-    /// <summary>Whether every slot answers, and each of its replicas leads or follows a leader.</summary>
-    public static bool AreAllLive(ClusterStatus status) => status.Nodes.Count(node => node.IsUp) == Slots.Length
-        && status.Groups.All(group => group.Leader is not null && status.Replicas.Count(replica =>
-            replica.Group == group.Group && replica.Role is "leader" or "follower") == Slots.Length);
+    public async Task<bool> AllLiveAsync() => RaftTestCluster.AreAllLive(await Silos.Administration.GetStatusAsync());
 
     private async Task<INodeStorage> OpenAsync(NodeName slot, StorageContext context)
     {

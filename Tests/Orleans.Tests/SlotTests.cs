@@ -120,7 +120,8 @@ public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
     [Fact]
     public async Task A_registry_that_is_not_on_the_first_silo_neither_answers_nor_changes_anything()
     {
-        SlotTestCluster cluster = await shared.TakeAsync();
+        // The second silo's registry remembers the false Leave, so the cluster cannot be shared.
+        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 2);
         NodeName[] silos = cluster.Silos.SiloNames;
         var newcomer = new SlotCandidate(new SlotHolder("newcomer", "nowhere"), [new SlotRow("slot-4", "")]);
         ISlotRegistryGrain RegistryOf(NodeName silo) =>
@@ -199,7 +200,8 @@ public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
     [Fact]
     public async Task Slots_keep_serving_without_the_registry_which_recovers_when_its_storage_is_back()
     {
-        SlotTestCluster cluster = await shared.TakeAsync();
+        // In a shared cluster, the second silo's registry could have read the table already.
+        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 3);
         NodeName[] silos = cluster.Silos.SiloNames;
         IKvGrain grain = cluster.Silos.Client.GetGrain<IKvGrain>(0);
         ulong[][] incarnations = Incarnations(silos);

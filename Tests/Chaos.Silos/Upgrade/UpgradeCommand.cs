@@ -30,7 +30,7 @@ internal static class UpgradeCommand
             Console.WriteLine($"{kind}: after a failure, the logs stay in {directory}");
             string name = kind.ToString().ToLowerInvariant();
             string[] database = kind == UpgradeCase.Disks
-                ? ["--clustering", "postgresql", "--database", await server.CreateDatabaseAsync(name)]
+                ? ["--clustering", "postgresql", "--database", await server.CreatePooledDatabaseAsync(name)]
                 : (await SlotLayout.MakeAsync(server, name, Path.Combine(directory, "slots.json"),
                     slots: kind == UpgradeCase.Slots ? 3 : 1)).Arguments;
             using (var run = new UpgradeRun(kind, released, directory, database)) await run.RunAsync();
