@@ -7,8 +7,12 @@ namespace Orleans.Raft.Grains;
 [GenerateSerializer, Alias("Orleans.Raft.SlotRegistryState")]
 internal sealed class SlotRegistryState
 {
+    /// <summary>
+    /// Null until a table is written. It must not begin as <see cref="SlotTable.Empty"/>, because Orleans' JSON
+    /// serializer fills the object that a property already holds.
+    /// </summary>
     [Id(0)]
-    public SlotTable Table { get; set; } = SlotTable.Empty;
+    public SlotTable? Table { get; set; }
 }
 
 /// <summary>The one row of grain storage that the registries of all silos share. A registry cannot write it if another
