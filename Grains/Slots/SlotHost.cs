@@ -17,9 +17,12 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(2);
 
+    /// <summary>Two silos that both believe they hold a slot fence each other at most this often.</summary>
+    private static readonly TimeSpan FencedPause = TimeSpan.FromSeconds(2);
+
     private readonly SlotHolder _self = new(self.Name, self.SiloAddress.ToParsableString());
     private readonly SlotRegistryClient _registry =
-        new(places, silos, silo => grains.GetGrain<ISlotRegistryGrain>(silo), TimeProvider.System, logger);
+        new(places, silos, silo => grains.GetGrain<ISlotRegistryGrain>(silo), logger);
     private readonly CancellationTokenSource _stopping = new();
 
     // The work that is under way, at most one task for each slot.
@@ -142,7 +145,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
 #pragma warning restore CA1031
         {
             SlotLog.Failed(logger, failure, _self.Silo, slot, failure.Message);
-            _pauses[slot] = new Pause(TimeProvider.System.GetTimestamp(), Question: 0);
+            _pauses[slot] = new Pause(TimeProvider.System.GetTimestamp(), SlotRegistryClient.RetryPause, Question: 0);
         }
     }
 
@@ -168,19 +171,19 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
 
     /// <summary>
     /// Stops a slot that another silo has opened. The local slot table may be stale, so this silo does not reopen the
-    /// slot until the registry has answered a new request for the table.
+    /// slot until the registry has sent its table again.
     /// </summary>
     private async Task EndFencedAsync(NodeName slot)
     {
         SlotLog.Fenced(logger, _self.Silo, slot);
         await nodes.EndAsync(slot, crashes: true);
-        _pauses[slot] = new Pause(TimeProvider.System.GetTimestamp(), _registry.LastQuestion);
+        _pauses[slot] = new Pause(TimeProvider.System.GetTimestamp(), FencedPause, _registry.LastQuestion);
         _registry.AskAgain();
     }
 
     private bool MayOpen(NodeName slot) => !_pauses.TryGetValue(slot, out Pause pause)
         || (_registry.HasAnsweredAfter(pause.Question)
-            && TimeProvider.System.GetElapsedTime(pause.Since) >= SlotRegistryClient.RetryPause);
+            && TimeProvider.System.GetElapsedTime(pause.Since) >= pause.Length);
 
     /// <summary>A silo without slots serves as soon as it knows the cluster.</summary>
     private void ReportIfServing()
@@ -199,7 +202,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     /// <summary>Delays reopening a slot after a failure, or after the slot was fenced.</summary>
-    /// <param name="Question">A request number. The slot stays closed until the registry has answered a request with a
-    /// higher number.</param>
-    private readonly record struct Pause(long Since, long Question);
+    /// <param name="Question">A request number. The slot stays closed until a request with a higher number has
+    /// brought the table.</param>
+    private readonly record struct Pause(long Since, TimeSpan Length, long Question);
 }

@@ -8,24 +8,22 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 /// <param name="registryOf">Finds the registry on the silo of a name.</param>
 internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
-    Func<string, ISlotRegistryGrain> registryOf, TimeProvider time, ILogger logger) : IDisposable
+    Func<string, ISlotRegistryGrain> registryOf, ILogger logger) : IDisposable
 {
     /// <summary>How long to wait before retrying when the registry did not answer.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// A registry that has no newer table answers null after its whole wait. One that answers null sooner than this is
-    /// not in charge of the table, so its answer says nothing about the table.
-    /// </summary>
-    private static readonly TimeSpan WholeWait = SlotRegistryGrain.WaitLimit * 0.9;
-
     private readonly Lock _lock = new();
 
     // Questions are numbered in the order in which they are asked.
     private long _lastAsked;
     private long _lastAnswered;
+
+    // The last question before the latest AskAgain, and the last question that got any table.
+    private long _doubted;
+    private long _lastWithTable;
 
     // The pending question: the source that cancels the wait, and the silo that was asked.
     private CancellationTokenSource? _asking;
@@ -46,7 +44,10 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
 
     public void Dispose() => _asking?.Dispose();
 
-    /// <summary>Whether the registry in charge has answered a question with a higher number than this.</summary>
+    /// <summary>
+    /// Whether a question with a higher number than the given one has brought a table that is not older than this
+    /// silo's. Null does not count, because a registry that is not in charge gives that answer too.
+    /// </summary>
     public bool HasAnsweredAfter(long question) => Interlocked.Read(ref _lastAnswered) > question;
 
     /// <summary>Keeps asking for the table until <paramref name="stopping"/> is cancelled.</summary>
@@ -54,32 +55,33 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     {
         while (!stopping.IsCancellationRequested)
         {
-            (long question, CancellationToken asking) = BeginQuestion(stopping);
-            long start = time.GetTimestamp();
-            Task<SlotTable?> call = WaitForTableAsync(self);
-            await ((Task)call).WaitAsync(AnswerLimit, time, asking)
+            (long question, long seen, CancellationToken asking) = BeginQuestion(stopping);
+            long start = TimeProvider.System.GetTimestamp();
+            Task<SlotTable?> call = WaitForTableAsync(self, seen);
+            await ((Task)call).WaitAsync(AnswerLimit, asking)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (call.IsCompletedSuccessfully)
             {
                 SlotTable? table = await call;
-                if (table is not null) places.Learn(table);
-                if (table is not null || time.GetElapsedTime(start) >= WholeWait)
-                {
-                    Interlocked.Exchange(ref _lastAnswered, question);
-                    continue;
-                }
+                if (table is not null) Take(table, question);
+                // An immediate null means that the silo we asked is not in charge of the table. Pause before retrying,
+                // because this silo may not know yet where the table has moved.
+                if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
             }
             if (call.IsFaulted) SlotLog.NoTable(logger, self.Silo.Silo, call.Exception!.InnerException!.Message);
-            // This silo may not know yet where the table has moved.
-            await Task.Delay(RetryPause, time, stopping)
+            await Task.Delay(RetryPause, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 
-    /// <summary>Stops waiting for the present answer and asks again.</summary>
+    /// <summary>Stops waiting for the present answer, and asks for the table even if it has not changed.</summary>
     public void AskAgain()
     {
-        lock (_lock) _asking?.Cancel();
+        lock (_lock)
+        {
+            _doubted = _lastAsked;
+            _asking?.Cancel();
+        }
     }
 
     /// <summary>Asks again if the table has moved away from the silo that was asked.</summary>
@@ -95,18 +97,27 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     /// <summary>Tells the registry that this silo has stopped all its slots and accepts no new ones.</summary>
     public async Task LeaveAsync(SlotHolder self) => await Registry.Leave(self);
 
-    private (long Question, CancellationToken Asking) BeginQuestion(CancellationToken stopping)
+    private (long Question, long Seen, CancellationToken Asking) BeginQuestion(CancellationToken stopping)
     {
         lock (_lock)
         {
             _asked = silos.First?.Address;
             _asking?.Dispose();
             _asking = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            return (++_lastAsked, _asking.Token);
+            // The registry in charge answers a silo that has seen no table at once.
+            return (++_lastAsked, _lastWithTable > _doubted ? places.Table.Version : 0, _asking.Token);
         }
     }
 
+    private void Take(SlotTable table, long question)
+    {
+        places.Learn(table);
+        lock (_lock) _lastWithTable = question;
+        // An older table comes from a registry whose storage lost its content. The next question tells it our version.
+        if (table.Version == places.Table.Version) Interlocked.Exchange(ref _lastAnswered, question);
+    }
+
     /// <summary>Turns an exception that the call throws synchronously into a faulted task.</summary>
-    private async Task<SlotTable?> WaitForTableAsync(SlotCandidate self) =>
-        await Registry.WaitForTable(self, places.Table.Version);
+    private async Task<SlotTable?> WaitForTableAsync(SlotCandidate self, long seen) =>
+        await Registry.WaitForTable(self, seen);
 }

@@ -15,10 +15,8 @@ namespace Orleans.Raft.Grains;
 internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silos, ILocalSiloDetails self,
     ILogger<SlotRegistryGrain> logger) : Grain, ISlotRegistryGrain
 {
-    /// <summary>How long <see cref="WaitForTable"/> waits for a newer table.</summary>
-    public static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan ReviewPeriod = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait for silos that are up and have not said yet whether they take slots.</summary>
     private static readonly TimeSpan SignOnLimit = TimeSpan.FromSeconds(1);

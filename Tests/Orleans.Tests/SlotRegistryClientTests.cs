@@ -1,50 +1,83 @@
-using System.Threading.Channels;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests which answers of a registry allow a fenced silo to trust its table of slots again.</summary>
 [Collection(nameof(SharedCluster))]
-public sealed class SlotRegistryClientTests(RaftTestCluster cluster)
+public sealed class SlotRegistryClientTests : IAsyncLifetime
 {
-    [Theory]
-    [InlineData(0, false)]
-    [InlineData(1_000, false)]
-    [InlineData(2_000, true)]
-    public async Task Null_confirms_the_table_only_after_the_registrys_whole_wait(int milliseconds, bool confirms)
+    private const long Version = 5;
+
+    private readonly ScriptedRegistry _registry = new();
+    private readonly CancellationTokenSource _stop = new();
+    private readonly SlotRegistryClient _client;
+    private Task _following = Task.CompletedTask;
+    private long _fenced;
+
+    public SlotRegistryClientTests(RaftTestCluster cluster)
     {
-        var time = new VirtualTime();
-        var registry = new HeldRegistry();
-        using var client = new SlotRegistryClient(cluster.ServiceOf<NodePlaces>(RaftTestCluster.Names[0]),
-            cluster.ServiceOf<SiloAddresses>(RaftTestCluster.Names[0]), _ => registry, time, NullLogger.Instance);
-        using var stop = new CancellationTokenSource();
-        Task following = client.FollowTableAsync(new SlotCandidate(new SlotHolder("silo", "nowhere"), []), stop.Token);
-        TaskCompletionSource<SlotTable?> first = await registry.Questions.Reader.ReadAsync();
-
-        time.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        first.SetResult(null);
-
-        await RaftTestCluster.WaitAsync("the client pauses or asks again",
-            () => time.UntilNextTimer == SlotRegistryClient.RetryPause || client.LastQuestion == 2);
-        Assert.Equal(confirms, client.HasAnsweredAfter(0));
-        await stop.CancelAsync();
-        await following;
+        IServiceProvider silo = cluster.ServicesOf(RaftTestCluster.Names[0]);
+        _client = new SlotRegistryClient(ActivatorUtilities.CreateInstance<NodePlaces>(silo),
+            silo.GetRequiredService<SiloAddresses>(), _ => _registry, NullLogger.Instance);
     }
 
-    /// <summary>A registry whose answers the test gives.</summary>
-    private sealed class HeldRegistry : ISlotRegistryGrain
+    /// <summary>Lets the client learn a table.</summary>
+    public async Task InitializeAsync()
     {
-        public Channel<TaskCompletionSource<SlotTable?>> Questions { get; } =
-            Channel.CreateUnbounded<TaskCompletionSource<SlotTable?>>();
+        _registry.Answer = seen => seen < Version ? new SlotTable(Version, []) : null;
+        _following = _client.FollowTableAsync(new SlotCandidate(new SlotHolder("silo", "nowhere"), []), _stop.Token);
+        await RaftTestCluster.WaitAsync("the client has the table", () => _client.HasAnsweredAfter(0));
+    }
 
-        public Task<SlotTable?> WaitForTable(SlotCandidate candidate, long seen)
-        {
-            var answer = new TaskCompletionSource<SlotTable?>();
-            Assert.True(Questions.Writer.TryWrite(answer));
-            return answer.Task;
-        }
+    public async Task DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _following;
+        _client.Dispose();
+    }
+
+    [Fact]
+    public async Task A_registry_in_charge_confirms_a_table_that_has_not_changed()
+    {
+        Doubt();
+        await RaftTestCluster.WaitAsync("the table is confirmed", () => _client.HasAnsweredAfter(_fenced));
+    }
+
+    [Fact]
+    public async Task A_registry_that_is_not_in_charge_does_not_confirm_the_table()
+    {
+        _registry.Answer = _ => null;
+        Doubt();
+        await RaftTestCluster.WaitAsync("two answers have come", () => _client.LastQuestion > _fenced + 2);
+        Assert.False(_client.HasAnsweredAfter(_fenced));
+    }
+
+    [Fact]
+    public async Task A_registry_that_lost_its_table_confirms_only_after_it_has_made_a_newer_one()
+    {
+        _registry.Answer = seen => seen < 1 ? new SlotTable(1, []) : null;
+        Doubt();
+        await RaftTestCluster.WaitAsync("two answers have come", () => _client.LastQuestion > _fenced + 2);
+        Assert.False(_client.HasAnsweredAfter(_fenced));
+
+        _registry.Answer = seen => seen == Version ? new SlotTable(Version + 1, []) : null;
+        await RaftTestCluster.WaitAsync("the newer table has come", () => _client.HasAnsweredAfter(_fenced));
+    }
+
+    private void Doubt()
+    {
+        _fenced = _client.LastQuestion;
+        _client.AskAgain();
+    }
+
+    /// <summary>A registry whose answer the test chooses from the version that the silo has seen.</summary>
+    private sealed class ScriptedRegistry : ISlotRegistryGrain
+    {
+        public volatile Func<long, SlotTable?> Answer = _ => null;
+
+        public Task<SlotTable?> WaitForTable(SlotCandidate candidate, long seen) => Task.FromResult(Answer(seen));
 
         public Task Release(string slot, long number) => throw new NotSupportedException();
 
