@@ -118,6 +118,8 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
             _candidates.Remove(gone);
         _left.IntersectWith(up);
         if (AreAllKnown(up)) rows = SlotAssignment.Next(rows, up, [.. _candidates.Values]);
+        // The storage has lost rows. If they were published as the newest table, silos would stop their slots.
+        else if (_table.Version < _highestSeen) return;
         if (_table.Version < _highestSeen || !rows.SequenceEqual(_table.Slots)) await WriteAsync(rows);
     }
 

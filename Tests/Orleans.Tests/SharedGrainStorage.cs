@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Hosting;
 using Orleans.Raft.Grains;
@@ -15,6 +16,9 @@ internal sealed class SharedGrainStorage
 
     /// <summary>Whether every call fails.</summary>
     public bool IsLost { get; set; }
+
+    /// <summary>Every table of slots that was written, oldest first.</summary>
+    public ConcurrentQueue<SlotTable> Written { get; } = [];
 
     public void AddTo(ISiloBuilder silo) => silo.Services.AddGrainStorage(OrleansRaftOptions.SlotStorage,
         (services, _) => new OfSilo(this, services.GetRequiredService<IGrainStorageSerializer>()));
@@ -58,6 +62,7 @@ internal sealed class SharedGrainStorage
                 if (etag != grainState.ETag)
                     throw new InconsistentStateException("Another has written.", etag ?? "", grainState.ETag ?? "");
                 shared._rows[key] = (serializer.Serialize(grainState.State), row.Version + 1);
+                if (grainState.State is SlotRegistryState { Table: { } table }) shared.Written.Enqueue(table);
                 grainState.ETag = $"{row.Version + 1}";
                 grainState.RecordExists = true;
             }

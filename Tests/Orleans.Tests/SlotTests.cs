@@ -149,6 +149,8 @@ public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
             () => cluster.Counts(left).SequenceEqual([1, 2]));
         await RaftTestCluster.WaitAsync("all replicas live", cluster.AllLiveAsync);
         await PutAllAsync(cluster.Silos.GrainsOf(left[0]).GetGrain<IKvGrain>(0), "with another table");
+        // An empty table would have made the silos stop their slots.
+        Assert.All(cluster.Registry.Written, table => Assert.NotEmpty(table.Slots));
     }
 
     [Fact]
