@@ -23,10 +23,10 @@ internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IO
     /// <summary>Records that this silo no longer hosts a slot.</summary>
     public void NoteGone(NodeName slot) => _here.TryRemove(slot, out _);
 
-    /// <summary>Stores a newer table; false if it is not newer.</summary>
+    /// <summary>Stores a table; false if it is older than the stored one.</summary>
     public bool Learn(SlotTable table)
     {
-        if (table.Version <= _table.Version) return false;
+        if (table.Version < _table.Version) return false;
         _table = table;
         return true;
     }

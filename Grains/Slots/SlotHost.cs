@@ -119,13 +119,15 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     /// <summary>The work that a slot needs now; null if there is none.</summary>
     private Func<Task>? NextWorkFor(NodeName slot)
     {
+        // The table is read second, so that it is at least the one whose arrival ended the pause.
+        bool mayOpen = MayOpen(slot);
         SlotRow? row = places.Table.Find(slot.Value);
         bool isHeldHere = row?.Holder == _self;
         return (nodes.Find(slot), isHeldHere, row?.IsReleasing) switch
         {
             ({ IsFenced: true }, _, _) => () => EndFencedAsync(slot),
             (null, true, true) => () => _registry.ReleaseAsync(row!),
-            (null, true, _) => MayOpen(slot) ? () => OpenAsync(slot) : null,
+            (null, true, _) => mayOpen ? () => OpenAsync(slot) : null,
             (null, false, _) => null,
             (_, false, _) => () => EndAsync(slot, row?.Holder?.Silo ?? "no silo"),
             ({ } node, true, true) => () => ReleaseAsync(node, row!),
@@ -182,7 +184,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     }
 
     private bool MayOpen(NodeName slot) => !_pauses.TryGetValue(slot, out Pause pause)
-        || (_registry.HasAnsweredAfter(pause.Question)
+        || (_registry.HasConfirmedAfter(pause.Question)
             && TimeProvider.System.GetElapsedTime(pause.Since) >= pause.Length);
 
     /// <summary>A silo without slots serves as soon as it knows the cluster.</summary>

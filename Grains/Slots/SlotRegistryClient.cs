@@ -6,7 +6,7 @@ namespace Orleans.Raft.Grains;
 /// Long-polls the registry for the table of which silo holds which slot, and keeps <see cref="NodePlaces"/> up to date.
 /// Each poll is called a question. Thread-safe.
 /// </summary>
-/// <param name="registryOf">Finds the registry on the silo of a name.</param>
+/// <param name="registryOf">Returns the registry grain of the silo with the given name.</param>
 internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     Func<string, ISlotRegistryGrain> registryOf, ILogger logger) : IDisposable
 {
@@ -19,11 +19,8 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
 
     // Questions are numbered in the order in which they are asked.
     private long _lastAsked;
-    private long _lastAnswered;
-
-    // The last question before the latest AskAgain, and the last question that got any table.
-    private long _doubted;
-    private long _lastWithTable;
+    private long _lastConfirmed;
+    private long _lastBeforeAskAgain;
 
     // The pending question: the source that cancels the wait, and the silo that was asked.
     private CancellationTokenSource? _asking;
@@ -48,7 +45,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     /// Whether a question with a higher number than the given one has brought a table that is not older than this
     /// silo's. Null does not count, because a registry that is not in charge gives that answer too.
     /// </summary>
-    public bool HasAnsweredAfter(long question) => Interlocked.Read(ref _lastAnswered) > question;
+    public bool HasConfirmedAfter(long question) => Interlocked.Read(ref _lastConfirmed) > question;
 
     /// <summary>Keeps asking for the table until <paramref name="stopping"/> is cancelled.</summary>
     public async Task FollowTableAsync(SlotCandidate self, CancellationToken stopping)
@@ -63,7 +60,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
             if (call.IsCompletedSuccessfully)
             {
                 SlotTable? table = await call;
-                if (table is not null) Take(table, question);
+                if (table is not null && places.Learn(table)) Interlocked.Exchange(ref _lastConfirmed, question);
                 // An immediate null means that the silo we asked is not in charge of the table. Pause before retrying,
                 // because this silo may not know yet where the table has moved.
                 if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
@@ -79,7 +76,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
     {
         lock (_lock)
         {
-            _doubted = _lastAsked;
+            _lastBeforeAskAgain = _lastAsked;
             _asking?.Cancel();
         }
     }
@@ -104,17 +101,12 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
             _asked = silos.First?.Address;
             _asking?.Dispose();
             _asking = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            // The registry in charge answers a silo that has seen no table at once.
-            return (++_lastAsked, _lastWithTable > _doubted ? places.Table.Version : 0, _asking.Token);
+            long question = ++_lastAsked;
+            // Version 0 makes the registry in charge send its table at once. The real version makes a registry that is
+            // behind, or has lost its storage, catch up. Until the table is confirmed, questions use both in turn.
+            bool wantsAnyTable = !HasConfirmedAfter(_lastBeforeAskAgain) && (question - _lastBeforeAskAgain) % 2 == 1;
+            return (question, wantsAnyTable ? 0 : places.Table.Version, _asking.Token);
         }
-    }
-
-    private void Take(SlotTable table, long question)
-    {
-        places.Learn(table);
-        lock (_lock) _lastWithTable = question;
-        // An older table comes from a registry whose storage lost its content. The next question tells it our version.
-        if (table.Version == places.Table.Version) Interlocked.Exchange(ref _lastAnswered, question);
     }
 
     /// <summary>Turns an exception that the call throws synchronously into a faulted task.</summary>

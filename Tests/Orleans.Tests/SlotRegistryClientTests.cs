@@ -27,8 +27,9 @@ public sealed class SlotRegistryClientTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _registry.Answer = seen => seen < Version ? new SlotTable(Version, []) : null;
-        _following = _client.FollowTableAsync(new SlotCandidate(new SlotHolder("silo", "nowhere"), []), _stop.Token);
-        await RaftTestCluster.WaitAsync("the client has the table", () => _client.HasAnsweredAfter(0));
+        var candidate = new SlotCandidate(new SlotHolder("silo", "nowhere"), []);
+        _following = Task.Run(() => _client.FollowTableAsync(candidate, _stop.Token));
+        await RaftTestCluster.WaitAsync("the client has the table", () => _client.HasConfirmedAfter(0));
     }
 
     public async Task DisposeAsync()
@@ -42,7 +43,7 @@ public sealed class SlotRegistryClientTests : IAsyncLifetime
     public async Task A_registry_in_charge_confirms_a_table_that_has_not_changed()
     {
         Doubt();
-        await RaftTestCluster.WaitAsync("the table is confirmed", () => _client.HasAnsweredAfter(_fenced));
+        await RaftTestCluster.WaitAsync("the table is confirmed", () => _client.HasConfirmedAfter(_fenced));
     }
 
     [Fact]
@@ -51,7 +52,7 @@ public sealed class SlotRegistryClientTests : IAsyncLifetime
         _registry.Answer = _ => null;
         Doubt();
         await RaftTestCluster.WaitAsync("two answers have come", () => _client.LastQuestion > _fenced + 2);
-        Assert.False(_client.HasAnsweredAfter(_fenced));
+        Assert.False(_client.HasConfirmedAfter(_fenced));
     }
 
     [Fact]
@@ -60,10 +61,27 @@ public sealed class SlotRegistryClientTests : IAsyncLifetime
         _registry.Answer = seen => seen < 1 ? new SlotTable(1, []) : null;
         Doubt();
         await RaftTestCluster.WaitAsync("two answers have come", () => _client.LastQuestion > _fenced + 2);
-        Assert.False(_client.HasAnsweredAfter(_fenced));
+        Assert.False(_client.HasConfirmedAfter(_fenced));
 
         _registry.Answer = seen => seen == Version ? new SlotTable(Version + 1, []) : null;
-        await RaftTestCluster.WaitAsync("the newer table has come", () => _client.HasAnsweredAfter(_fenced));
+        await RaftTestCluster.WaitAsync("the newer table has come", () => _client.HasConfirmedAfter(_fenced));
+    }
+
+    [Fact]
+    public async Task A_registry_that_was_behind_confirms_the_table_once_it_has_caught_up()
+    {
+        long known = Version - 1;
+        bool hasAnswered = false;
+        _registry.Answer = seen =>
+        {
+            hasAnswered |= seen < known;
+            if (seen < known) return new SlotTable(known, []);
+            // A silo's newer version makes the registry read the stored table.
+            if (hasAnswered) known = Version;
+            return null;
+        };
+        Doubt();
+        await RaftTestCluster.WaitAsync("the table is confirmed", () => _client.HasConfirmedAfter(_fenced));
     }
 
     private void Doubt()
