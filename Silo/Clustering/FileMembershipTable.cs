@@ -92,7 +92,8 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
         return new FileStream(name, options);
     }
 
-    private async Task<FileStream> LockAsync()
+    /// <summary>Waits for the lock that every reader and writer holds. Disposing the result releases it.</summary>
+    internal async Task<FileStream> LockAsync()
     {
         string name = _path + ".lock";
         long start = TimeProvider.System.GetTimestamp();

@@ -30,21 +30,21 @@ public sealed class GatewayTests : IAsyncLifetime
         Assert.Null(node.Find(First));
         var connection = new SiloConnection(_cluster.NodesOf(Gateway), _cluster.RoutesOf(Gateway),
             _cluster.GrainsOf(Gateway));
-        Assert.Equal(GroupReplyStatus.Answered, (await ReadAsync(First)).Status);
+        await RaftTestCluster.WaitAsync("the gateway's silo serves the first group", () => IsServedAsync(First));
         using var deadline = new CancellationTokenSource(RaftTestCluster.Deadline);
         await _cluster.Administration.CompleteAsync(new SplitRequest(Encoding.UTF8.GetBytes("m")), TimeProvider.System,
             cancellationToken: deadline.Token);
         await RaftTestCluster.WaitAsync("the gateway's node has heard of the split",
             () => node.Ranges.Find("m"u8).Group != First);
         GroupId second = node.Ranges.Find("m"u8).Group;
-        await RaftTestCluster.WaitAsync("the gateway's silo serves the new group",
-            async () => (await ReadAsync(second)).Status == GroupReplyStatus.Answered);
+        await RaftTestCluster.WaitAsync("the gateway's silo serves the new group", () => IsServedAsync(second));
 
-        Task<GroupReply> ReadAsync(GroupId group)
+        async Task<bool> IsServedAsync(GroupId group)
         {
             var read = new ReadBatchWriter();
             read.AddGet(ColumnFamily.Default, "x"u8);
-            return connection.ExecuteAsync(group, new GroupRequest(RequestKind.LinearizableRead, read.ToArray()));
+            var request = new GroupRequest(RequestKind.LinearizableRead, read.ToArray());
+            return (await connection.ExecuteAsync(group, request)).Status == GroupReplyStatus.Answered;
         }
     }
 }

@@ -21,7 +21,7 @@ public sealed class SiloStopTests : IDisposable
         using (ProgramProcess silo = Start())
         {
             await PutAsync(silo);
-            using FileStream held = HoldMembership();
+            using FileStream held = await HoldMembershipAsync();
             long start = Stopwatch.GetTimestamp();
             await RaftTestCluster.WaitAsync("it has ended, as signals come again and again", () =>
             {
@@ -30,8 +30,7 @@ public sealed class SiloStopTests : IDisposable
             });
             // Signals within a second of the first one do not count.
             Assert.InRange(Stopwatch.GetElapsedTime(start), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
-            Assert.Equal((StopSignals.EndedAtOnce, "", "ERR Stop: a second signal came; ended at once. Nothing "
-                + "acknowledged is lost.\n"), await silo.EndAsync());
+            await RequireEndedAtOnceAsync(silo, "a second signal came");
         }
         await RequireKeptAsync();
     }
@@ -42,15 +41,24 @@ public sealed class SiloStopTests : IDisposable
         using (ProgramProcess silo = Start("--stop-within", "1"))
         {
             await PutAsync(silo);
-            using FileStream held = HoldMembership();
+            using FileStream held = await HoldMembershipAsync();
             TimeSpan limit = TimeSpan.FromSeconds(1) + SiloRun.StopLimit;
             long start = Stopwatch.GetTimestamp();
             silo.Terminate();
-            Assert.Equal((StopSignals.EndedAtOnce, "", $"ERR Stop: silo-1 did not stop within {limit.TotalSeconds} s; "
-                + "ended at once. Nothing acknowledged is lost.\n"), await silo.EndAsync());
+            await RequireEndedAtOnceAsync(silo, $"silo-1 did not stop within {limit.TotalSeconds} s");
             Assert.InRange(Stopwatch.GetElapsedTime(start), limit, TimeSpan.MaxValue);
         }
         await RequireKeptAsync();
+    }
+
+    private static async Task RequireEndedAtOnceAsync(ProgramProcess silo, string why)
+    {
+        (int code, string output, string errors) = await silo.EndAsync();
+        // The silo warns if a heartbeat falls due while the file is locked.
+        IEnumerable<string> said = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !line.Contains("This silo cannot write its heartbeat", StringComparison.Ordinal));
+        Assert.Equal((StopSignals.EndedAtOnce, "", $"ERR Stop: {why}; ended at once. Nothing acknowledged is lost."),
+            (code, output, string.Join('\n', said)));
     }
 
     private async Task PutAsync(ProgramProcess silo)
@@ -69,8 +77,8 @@ public sealed class SiloStopTests : IDisposable
     }
 
     /// <summary>Locks the membership file, as another silo does while it writes.</summary>
-    private FileStream HoldMembership() => new(Path.Combine(_directory, "membership.json.lock"), FileMode.OpenOrCreate,
-        FileAccess.ReadWrite, FileShare.None);
+    private Task<FileStream> HoldMembershipAsync() =>
+        new FileMembershipTable(Path.Combine(_directory, "membership.json")).LockAsync();
 
     private ProgramProcess Start(params string[] more) => ProgramProcess.Start("Silo",
     [
