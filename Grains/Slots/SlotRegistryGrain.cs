@@ -117,10 +117,11 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
         foreach (string gone in _candidates.Keys.Where(address => !up.Contains(address)).ToArray())
             _candidates.Remove(gone);
         _left.IntersectWith(up);
+        bool hasLostRows = _table.Version < _highestSeen;
         if (AreAllKnown(up)) rows = SlotAssignment.Next(rows, up, [.. _candidates.Values]);
-        // The storage has lost rows. If they were published as the newest table, silos would stop their slots.
-        else if (_table.Version < _highestSeen) return;
-        if (_table.Version < _highestSeen || !rows.SequenceEqual(_table.Slots)) await WriteAsync(rows);
+        // If the remaining rows were published as the newest table, silos would stop their slots.
+        else if (hasLostRows) return;
+        if (hasLostRows || !rows.SequenceEqual(_table.Slots)) await WriteAsync(rows);
     }
 
     /// <summary>
