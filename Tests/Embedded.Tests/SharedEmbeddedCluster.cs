@@ -21,6 +21,6 @@ public sealed class SharedEmbeddedCluster : IAsyncLifetime
             await cluster.StartAsync(node.Node);
         await cluster.WaitForLeadersAsync();
         await cluster.Client.EmptyAsync();
-        return new ShellHost(cluster.Client, cluster, cluster, cluster);
+        return _temporary.Host;
     }
 }

@@ -15,6 +15,9 @@ internal sealed class TemporaryCluster : IAsyncDisposable
 
     public EmbeddedCluster Cluster => _cluster ?? throw new InvalidOperationException("The cluster is not started.");
 
+    /// <summary>The cluster as the shell sees it.</summary>
+    public ShellHost Host => new(Cluster.Client, Cluster, Cluster, Cluster);
+
     /// <summary>Starts the cluster, or starts it again with the data in the directory.</summary>
     public async Task<EmbeddedCluster> StartAsync(Func<EmbeddedOptions, EmbeddedOptions>? change = null)
     {
@@ -38,8 +41,8 @@ internal sealed class TemporaryCluster : IAsyncDisposable
     /// <summary>Starts the cluster for the tests that all hosts share.</summary>
     public async Task<ShellHost> StartHostAsync(KvClientOptions? client = null)
     {
-        EmbeddedCluster cluster = await StartAsync(options => options with { Client = client ?? options.Client });
-        return new ShellHost(cluster.Client, cluster, cluster, cluster);
+        await StartAsync(options => options with { Client = client ?? options.Client });
+        return Host;
     }
 
     public async Task StopAsync()

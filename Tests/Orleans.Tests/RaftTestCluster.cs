@@ -126,8 +126,8 @@ public sealed class RaftTestCluster : IAsyncLifetime
     }
 
     /// <summary>Makes a running silo declare a killed one dead, instead of waiting until probes fail.</summary>
-    internal Task DeclareDeadAsync(SiloAddress dead) => HandleOf(SiloNames.First(silo => !_killed.ContainsKey(silo)))
-        .SiloHost.Services.GetRequiredService<IClusterMembershipService>().TryKill(dead);
+    internal Task DeclareDeadAsync(SiloAddress dead) => ServicesOf(SiloNames.First(silo => !_killed.ContainsKey(silo)))
+        .GetRequiredService<IClusterMembershipService>().TryKill(dead);
 
     /// <summary>Starts a killed silo again and waits until it serves.</summary>
     public async Task StartAsync(NodeName silo)

@@ -66,12 +66,8 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "stop: the whole process");
         run.Kill();
         await run.WaitForExitAsync().WaitAsync(Deadline);
-        var watch = Stopwatch.StartNew();
-        while (ProcessesOfTheRun() is { Count: > 0 } left)
-        {
-            Assert.True(watch.Elapsed < Deadline, $"still there: {string.Join("; ", left)}");
-            await Task.Delay(Poll);
-        }
+        await WaitUntilAsync($"these processes have ended: {string.Join("; ", ProcessesOfTheRun())}",
+            () => ProcessesOfTheRun().Count == 0);
     }
 
     [Fact]

@@ -124,8 +124,8 @@ public sealed class PostgresServer : IAsyncDisposable
     }
 
     /// <summary>The connection string for Npgsql.</summary>
-    public string ConnectionString(string database = "postgres", string user = Administrator) => string.Create(
-        CultureInfo.InvariantCulture, $"Host={_address};Port={Port};Database={database};Username={user};Pooling=false");
+    public string ConnectionString(string database = "postgres", string user = Administrator) =>
+        PooledConnectionString(database, user) + ";Pooling=false";
 
     public async Task StartAgainAsync()
     {
@@ -216,8 +216,11 @@ public sealed class PostgresServer : IAsyncDisposable
     /// Like <see cref="CreateDatabaseAsync"/>, but connections are pooled, as they are for silos in production. Without
     /// a pool, the server starts a process for each of Orleans' queries.
     /// </summary>
-    public async Task<string> CreatePooledDatabaseAsync(string name) =>
-        (await CreateDatabaseAsync(name)).Replace(";Pooling=false", "", StringComparison.Ordinal);
+    public async Task<string> CreatePooledDatabaseAsync(string name)
+    {
+        await CreateDatabaseAsync(name);
+        return PooledConnectionString(name, name);
+    }
 
     /// <summary>Changes a setting of the whole server and waits until new connections have it.</summary>
     public async Task SetAsync(string setting, string value)
@@ -304,6 +307,9 @@ public sealed class PostgresServer : IAsyncDisposable
     }
 
     private string Data => Path.Combine(_folder, "data");
+
+    private string PooledConnectionString(string database, string user) =>
+        string.Create(CultureInfo.InvariantCulture, $"Host={_address};Port={Port};Database={database};Username={user}");
 
     private static async Task<PostgresServer> MakeAsync(string parent, IEnumerable<string> settings,
         IReadOnlyList<string> entrance, IPAddress address)
