@@ -90,6 +90,8 @@ public class ReplayTests
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            // The run is too short for optimized code to pay.
+            Environment = { ["DOTNET_TC_CallCounting"] = "0", ["DOTNET_TC_QuickJit"] = "1" },
         })!;
         string printed = process.StandardOutput.ReadToEnd() + process.StandardError.ReadToEnd();
         process.WaitForExit();

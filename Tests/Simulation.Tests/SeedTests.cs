@@ -11,6 +11,11 @@ public class FixedSeedTests(ITestOutputHelper output)
     private const int MostSeeds = 100;
     private const int FewestWritesPerSecond = 50;
 
+    /// <summary>
+    /// Together, these seeds cause every fault. If a change to the store outdates them, the test only takes longer.
+    /// </summary>
+    private static readonly int[] FirstSeeds = [1, 2, 10, 15, 27];
+
     private static readonly int FewestSeeds = Effort.Of(4, thorough: 16);
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
     private static readonly SimulationOptions Shorter =
@@ -21,8 +26,11 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_with_five_nodes_and_four_groups_and_every_kind_of_fault()
     {
         List<SimulationResult> runs = [];
-        while (runs.Count < FewestSeeds || (runs.Count < MostSeeds && Unseen(runs).Any()))
-            runs.Add(SeedRun.RequireOk(Short with { Seed = (ulong)runs.Count + 1 }, output));
+        foreach (int seed in FirstSeeds.Union(Enumerable.Range(1, MostSeeds)))
+        {
+            runs.Add(SeedRun.RequireOk(Short with { Seed = (ulong)seed }, output));
+            if (runs.Count >= FewestSeeds && !Unseen(runs).Any()) break;
+        }
         Assert.Empty(Unseen(runs));
         Assert.InRange(runs.Average(run => run.WritesAcknowledged) / Short.Duration.TotalSeconds,
             FewestWritesPerSecond, double.MaxValue);

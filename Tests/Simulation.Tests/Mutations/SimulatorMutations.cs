@@ -26,13 +26,18 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     private const int ShortSeeds = 6;
 
     /// <summary>
-    /// Where the short runs begin for bugs that the first seeds miss. If a change to the store outdates a seed, the
-    /// test only takes longer.
+    /// The first short run of each bug that the first seeds miss. If a change to the store outdates a seed, the test
+    /// only takes longer.
     /// </summary>
-    private static readonly Dictionary<FaultPoint, ulong> FirstShortSeeds = new()
+    private static readonly Dictionary<FaultPoint, (ulong Seed, int Seconds)> FirstShortRuns = new()
     {
-        [FaultPoint.RetryAppliedTwice] = 7,
-        [FaultPoint.SplitReplayResetsChild] = 14,
+        [FaultPoint.LogNotFlushed] = (3, 6),
+        [FaultPoint.PreviousTermUnchecked] = (13, 6),
+        [FaultPoint.RetryAppliedTwice] = (7, 6),
+        [FaultPoint.SnapshotNotFlushed] = (3, 6),
+        [FaultPoint.SplitReplayResetsChild] = (14, 6),
+        [FaultPoint.TornTailKept] = (3, 10),
+        [FaultPoint.VersionRepeatsAfterMerge] = (4, 6),
     };
 
     public static TheoryData<string> OftenFound =>
@@ -52,9 +57,9 @@ public sealed class SimulatorMutations(ITestOutputHelper output)
     public void The_simulator_finds_the_bug(string bug)
     {
         var options = new SimulationOptions { Bug = Enum.Parse<FaultPoint>(bug), Storage = SimulatedStorage.Disks };
-        ulong firstShort = FirstShortSeeds.GetValueOrDefault(options.Bug.Value, 1UL);
+        (ulong seed, int seconds) = FirstShortRuns.GetValueOrDefault(options.Bug.Value, (1UL, 6));
         SimulationResult? found =
-            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(6) }, firstShort, ShortSeeds, workers: 1)
+            BugHunt.Find(options with { Duration = TimeSpan.FromSeconds(seconds) }, seed, ShortSeeds, workers: 1)
             ?? BugHunt.Find(options, firstSeed: 1, Seeds, workers: 1);
         Assert.True(found is not null, $"{bug} was not found by seeds 1 to {Seeds}. Look with: "
             + $"dotnet run --project Tests/Simulator -c Release -- --bug {bug} --storage disks --seeds 200");
