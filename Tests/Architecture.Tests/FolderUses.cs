@@ -25,21 +25,28 @@ internal sealed class FolderUses
         SyntaxTree[] trees = [.. Repository.Sources(project).Order(StringComparer.Ordinal)
             .Select(file => CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file))];
         var compilation = CSharpCompilation.Create(project, trees, Framework);
-        // Binding is slow, so only names that some type of the project has are looked up.
-        HashSet<string> types =
-            [.. compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).Select(type => type.Name), "var"];
+        ILookup<string, ISymbol> types =
+            compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).ToLookup(type => type.Name);
         foreach (SyntaxTree tree in trees)
         {
+            string user = FolderOf(project, tree.FilePath);
             SemanticModel model = compilation.GetSemanticModel(tree);
+            var found = new HashSet<ISymbol>(SymbolEqualityComparer.Default);
             foreach (SimpleNameSyntax name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>())
             {
-                if (!types.Contains(name.Identifier.ValueText)) continue;
+                // Binding is slow, so a name is looked up only if it may show a use that is not yet known.
+                if (!name.IsVar && !types[name.Identifier.ValueText].Any(IsNewUse)) continue;
                 if (model.GetSymbolInfo(name).Symbol is not INamedTypeSymbol type) continue;
-                foreach (SyntaxReference declared in type.OriginalDefinition.DeclaringSyntaxReferences)
-                    Add(FolderOf(project, tree.FilePath), FolderOf(project, declared.SyntaxTree.FilePath),
-                        $"{Path.GetFileName(tree.FilePath)} uses {type.Name}");
+                found.Add(type.OriginalDefinition);
+                foreach (string used in FoldersOf(type.OriginalDefinition))
+                    Add(user, used, $"{Path.GetFileName(tree.FilePath)} uses {type.Name}");
             }
+
+            bool IsNewUse(ISymbol type) => !found.Contains(type) && FoldersOf(type).Any(folder => folder != user);
         }
+
+        IEnumerable<string> FoldersOf(ISymbol type) =>
+            type.DeclaringSyntaxReferences.Select(declared => FolderOf(project, declared.SyntaxTree.FilePath));
     }
 
     public static FolderUses Of(string project) => Known.GetOrAdd(project, static name => new FolderUses(name));
