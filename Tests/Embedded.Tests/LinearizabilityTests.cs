@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Histories;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Embedded.Tests;
@@ -9,7 +10,9 @@ namespace Orleans.Raft.Embedded.Tests;
 /// restarted.</summary>
 public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private const int Operations = 6_000;
+    /// <summary>The number of answers between two faults.</summary>
+    private static readonly int Stage = Effort.Scaled(1_000);
+    private static readonly int Operations = 6 * Stage;
 
     private readonly TemporaryCluster _temporary = new();
 
@@ -27,16 +30,16 @@ public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifet
         var load = new HistoryLoad(cluster.Client, options with { Seed = seed });
         Task running = load.RunAsync(Operations);
 
-        await ReachedAsync(1_000);
+        await ReachedAsync(Stage);
         NodeName killed = await LeaderAsync(cluster);
         await cluster.KillAsync(killed);
-        await ReachedAsync(2_000);
+        await ReachedAsync(2 * Stage);
         await cluster.StartAsync(killed);
-        await ReachedAsync(3_000);
+        await ReachedAsync(3 * Stage);
         await cluster.IsolateAsync(await LeaderAsync(cluster));
-        await ReachedAsync(4_000);
+        await ReachedAsync(4 * Stage);
         await cluster.HealAsync();
-        await ReachedAsync(5_000);
+        await ReachedAsync(5 * Stage);
         await cluster.KillAsync(await LeaderAsync(cluster));
         await running;
 

@@ -56,8 +56,7 @@ public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture
         using ProgramProcess again = Start(3, database);
         Assert.Equal("ready silo-3", await again.ReadLineAsync());
         first.Kill();
-        Assert.Equal((0, "1\n", ""), await KvAsync(database, "get", "a"));
-        Assert.Equal((0, "2\n", ""), await KvAsync(database, "get", "b"));
+        Assert.Equal((0, "a\t1\nb\t2\n(2 rows)\n", ""), await KvAsync(database, "scan", "a", "c"));
     }
 
     [PostgresFact]

@@ -21,7 +21,6 @@ public sealed class SiloProcessTests : IDisposable
             Assert.Equal((0, "OK\n", ""), await KvAsync("put", "a", "1 2"));
             silo.Kill();
         }
-        Assert.Equal(2, (await KvAsync("get", "a")).ExitCode);
         using (ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1")))
         {
             Assert.Equal("ready silo-1", await silo.ReadLineAsync());

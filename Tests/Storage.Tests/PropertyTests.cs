@@ -12,7 +12,7 @@ public sealed class PropertyTests
         int snapshots = 0;
         int retirements = 0;
         long writes = 0;
-        for (int seed = 1; seed <= 120; seed++)
+        for (int seed = 1; seed <= Effort.Scaled(120); seed++)
         {
             var run = new StorageHistory(new Machine(new SimulatedDisk(seed), segmentBytes: 4096 << (seed % 3),
                 schedulerSeed: seed % 2 == 0 ? seed : null), seed);
@@ -29,7 +29,8 @@ public sealed class PropertyTests
             retirements += run.Retirements;
             writes += run.Writes;
         }
-        Assert.True(restarts > 1000 && snapshots > 2000 && retirements > 500 && writes > 20_000,
+        Assert.True(restarts > Effort.Scaled(1000) && snapshots > Effort.Scaled(2000)
+            && retirements > Effort.Scaled(500) && writes > Effort.Scaled(20_000),
             $"{restarts} restarts, {snapshots} snapshots, {retirements} removals, {writes} writes");
     }
 }

@@ -21,7 +21,7 @@ public sealed class SlotPropertyTests
     {
         int restarts = 0, snapshots = 0, retirements = 0;
         long writes = 0, broken = 0, repeated = 0;
-        for (int seed = 1; seed <= 100; seed++)
+        for (int seed = 1; seed <= Effort.Scaled(100); seed++)
         {
             var machine = new SlotMachine(seed, seed % 2 == 0 ? seed : null);
             machine.Database.BrokenPerMille = seed % 3 == 0 ? 0 : 100;
@@ -43,8 +43,10 @@ public sealed class SlotPropertyTests
             broken += machine.Database.Broken;
             repeated += machine.Database.Repeated;
         }
-        Assert.True(restarts > 700 && snapshots > 1500 && retirements > 300 && writes > 14_000 && broken > 500
-            && repeated > 100, $"{restarts} restarts, {snapshots} snapshots, {retirements} removals, {writes} writes, "
+        Assert.True(restarts > Effort.Scaled(700) && snapshots > Effort.Scaled(1500)
+            && retirements > Effort.Scaled(300) && writes > Effort.Scaled(14_000) && broken > Effort.Scaled(500)
+            && repeated > Effort.Scaled(100),
+            $"{restarts} restarts, {snapshots} snapshots, {retirements} removals, {writes} writes, "
             + $"{broken} broken connections, {repeated} flushes that came twice");
     }
 }

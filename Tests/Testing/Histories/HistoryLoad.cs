@@ -24,14 +24,15 @@ public sealed class HistoryLoad
     private readonly string?[] _lastSeen;
     private readonly Lock _lock = new();
     private readonly List<(int Count, TaskCompletionSource Reached)> _waiting = [];
+    private readonly SharedRest _rest;
     private int _answered;
     private volatile int _restsFrom = int.MaxValue;
-    private Task _rest = Task.CompletedTask;
 
     public HistoryLoad(IKeyValueStore store, HistoryLoadOptions options)
     {
         _store = store;
         _options = options;
+        _rest = new SharedRest(Rest, options.Time);
         _lastSeen = new string?[options.Keys.Count];
     }
 
@@ -112,7 +113,7 @@ public sealed class HistoryLoad
         var random = new Random(_options.Seed * 1_000 + client);
         for (int number = 0; Answered < answered || !until.IsCompleted; number++)
         {
-            if (Answered >= _restsFrom) await RestAsync();
+            if (Answered >= _restsFrom) await _rest.TakeAsync();
             int place = random.Next(_options.Keys.Count);
             Operation operation = Draw(random, place, $"{client}-{number}.");
             Consistency consistency = random.Next(100) < _options.LeaseReadPercent
@@ -134,14 +135,6 @@ public sealed class HistoryLoad
                 History.Refuse(id);
             }
         }
-    }
-
-    /// <summary>
-    /// Pauses a client. All paused clients resume at the same moment, so that their calls still overlap.
-    /// </summary>
-    private Task RestAsync()
-    {
-        lock (_lock) return _rest.IsCompleted ? _rest = Task.Delay(Rest, _options.Time) : _rest;
     }
 
     private long Now => _options.Time.GetTimestamp();

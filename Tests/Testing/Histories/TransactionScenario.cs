@@ -21,6 +21,9 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
     /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Leaves processor time to other tests while this one waits for rows to expire.</summary>
+    private readonly SharedRest _rest = new(TimeSpan.FromMilliseconds(Effort.Of(50, thorough: 0)), TimeProvider.System);
+
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);
     private Task[] _running = [];
     private volatile bool _hasEnded;
@@ -66,7 +69,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
         while (!_hasEnded)
         {
             await _load.CallAsync(store, random);
-            if (_isStarting) await Task.Delay(RestDuringStart);
+            await (_isStarting ? Task.Delay(RestDuringStart) : _rest.TakeAsync());
         }
     }
 
