@@ -62,8 +62,7 @@ internal static class LoadRunner
     public static async Task<TimeSpan> CalibrateAsync(LoadPlan plan, CancellationToken cancellationToken)
     {
         if (s_costs.TryGetValue(plan.Clients, out TimeSpan known)) return known;
-        TimeSpan share = plan.Duration / CalibrationRuns;
-        LoadPlan quick = plan with { Duration = share < s_calibration ? share : s_calibration, WarmUp = TimeSpan.Zero };
+        LoadPlan quick = plan with { Duration = s_calibration, WarmUp = TimeSpan.Zero };
         TimeSpan least = TimeSpan.MaxValue;
         for (int run = 0; run < CalibrationRuns; run++)
         {

@@ -144,7 +144,7 @@ public sealed class SplitClusterTests
     public void A_crash_of_one_or_all_nodes_right_after_the_split_loses_nothing(ulong seed)
     {
         var random = new Random((int)seed);
-        for (int round = 0; round < 6; round += Effort.Of(3, thorough: 1))
+        for (int round = 0; round < 6; round++)
         {
             StoreCluster cluster = Start((seed * 100) + (ulong)round, logBytes: 1 << 12);
             var load = new AppendLoad(cluster, 4, (int)seed);
