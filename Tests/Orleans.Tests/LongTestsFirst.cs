@@ -15,7 +15,7 @@ public sealed class LongTestsFirst : ITestCollectionOrderer
     [
         nameof(HostsRunTests), nameof(SharedSilos), nameof(SharedSlots), nameof(SiloProcessTests),
         nameof(SilosRunTests), DockerTests.Publishing, nameof(SiloStopTests), nameof(PostgresClusterTests),
-        nameof(RollingRestartTests), nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
+        nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
         nameof(OrderedStartTests), nameof(NetworkTests), nameof(SeedGroupTests), nameof(LostSeedsTests),
         nameof(SharedFailingCluster), nameof(SecuritySettingsTests), nameof(SharedCluster),
     ];

@@ -12,8 +12,8 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Gracefully stops and restarts silo processes, one after the other, while clients use them.</summary>
-public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelper output)
-    : IClassFixture<PostgresFixture>, IDisposable
+[Collection(nameof(SharedSilos))]
+public sealed class RollingRestartTests(SharedSilos shared, ITestOutputHelper output) : IDisposable
 {
     /// <summary>
     /// A silo exits abruptly if it cannot stop in time. Allow plenty of time, because this machine may be slow.
@@ -25,19 +25,20 @@ public sealed class RollingRestartTests(PostgresFixture server, ITestOutputHelpe
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     /// <summary>
-    /// Silos and clients find each other through a database, as in production. Without a PostgreSQL server they use a
-    /// file.
+    /// In a thorough run, silos and clients find each other through a database, as in production. Otherwise, or without
+    /// a PostgreSQL server, the test uses the shared silos.
     /// </summary>
     [Fact]
     public async Task No_request_fails_while_all_silos_are_restarted_one_after_the_other()
     {
-        if (!PostgresServer.IsAvailable(out _))
+        if (!Effort.IsThorough || !PostgresServer.IsAvailable(out _))
         {
-            using var silosOfFile = new SiloCluster(_directory, s_patient);
-            await RunAsync(silosOfFile, client => client.UseGatewayHosts(silosOfFile.Gateways), "a membership file");
+            SiloCluster running = await shared.TakeAsync();
+            await RunAsync(running, client => client.UseGatewayHosts(running.Gateways), "a membership file");
             return;
         }
-        string database = await server.CreateDatabaseAsync();
+        await using PostgresServer server = await PostgresServer.StartAsync();
+        string database = await server.CreatePooledDatabaseAsync("silos");
         await new ClusterDatabase(database).PrepareAsync(CancellationToken.None);
         using var silos = new SiloCluster(_directory, ["--clustering", "postgresql", "--database", database, .. s_patient]);
         await RunAsync(silos, client => client.UseGatewaysOfDatabase(database), "PostgreSQL");
