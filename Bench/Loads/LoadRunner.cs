@@ -57,12 +57,14 @@ internal static class LoadRunner
 
     /// <summary>
     /// The processor time that the load generator spends on one operation. It is the lowest of several short runs,
-    /// because other work of this process can only add to it. It is measured once for each number of clients.
+    /// because other work of this process can only add to it. It is measured once for each number of clients, and for
+    /// no longer than the first such plan runs.
     /// </summary>
     public static async Task<TimeSpan> CalibrateAsync(LoadPlan plan, CancellationToken cancellationToken)
     {
         if (s_costs.TryGetValue(plan.Clients, out TimeSpan known)) return known;
-        LoadPlan quick = plan with { Duration = s_calibration, WarmUp = TimeSpan.Zero };
+        TimeSpan share = plan.Duration / CalibrationRuns;
+        LoadPlan quick = plan with { Duration = share < s_calibration ? share : s_calibration, WarmUp = TimeSpan.Zero };
         TimeSpan least = TimeSpan.MaxValue;
         for (int run = 0; run < CalibrationRuns; run++)
         {

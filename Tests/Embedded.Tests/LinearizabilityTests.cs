@@ -28,28 +28,26 @@ public sealed class LinearizabilityTests(ITestOutputHelper output) : IAsyncLifet
         EmbeddedCluster cluster = await _temporary.StartAsync(o => o with { Groups = groups });
         var options = HistoryLoadOptions.For(await cluster.GetStatusAsync(), "a", "b", "c", "x", "z");
         var load = new HistoryLoad(cluster.Client, options with { Seed = seed });
-        Task running = load.RunAsync(Operations);
-
-        await ReachedAsync(Stage);
-        NodeName killed = await LeaderAsync(cluster);
-        await cluster.KillAsync(killed);
-        await ReachedAsync(2 * Stage);
-        await cluster.StartAsync(killed);
-        await ReachedAsync(3 * Stage);
-        await cluster.IsolateAsync(await LeaderAsync(cluster));
-        await ReachedAsync(4 * Stage);
-        await cluster.HealAsync();
-        await ReachedAsync(5 * Stage);
-        await cluster.KillAsync(await LeaderAsync(cluster));
-        await running;
+        await load.RunWhileAsync(Operations, async answeredAsync =>
+        {
+            await answeredAsync(Stage);
+            NodeName killed = await LeaderAsync(cluster);
+            await cluster.KillAsync(killed);
+            await answeredAsync(Stage);
+            await cluster.StartAsync(killed);
+            await answeredAsync(Stage);
+            await cluster.IsolateAsync(await LeaderAsync(cluster));
+            await answeredAsync(Stage);
+            await cluster.HealAsync();
+            await answeredAsync(Stage);
+            await cluster.KillAsync(await LeaderAsync(cluster));
+            await answeredAsync(Stage);
+        });
 
         output.WriteLine($"time {load.Judge($"embedded-{seed}")}");
         int unknown = load.History.Entries().Count(entry => entry.Outcome
             == OperationOutcome.Unknown);
         Assert.InRange(unknown, 0, Operations / 10);
-
-        // The wait also ends if a client fails.
-        async Task ReachedAsync(int count) => await await Task.WhenAny(load.AnsweredAsync(count), running);
     }
 
     /// <summary>The leader of the first group, as soon as there is one.</summary>

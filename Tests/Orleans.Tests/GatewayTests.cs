@@ -30,21 +30,25 @@ public sealed class GatewayTests : IAsyncLifetime
         Assert.Null(node.Find(First));
         var connection = new SiloConnection(_cluster.NodesOf(Gateway), _cluster.RoutesOf(Gateway),
             _cluster.GrainsOf(Gateway));
-        await RaftTestCluster.WaitAsync("the gateway's silo serves the first group", () => IsServedAsync(First));
+        GroupReplyStatus first = GroupReplyStatus.Unknown;
+        await RaftTestCluster.WaitAsync("a read of the first group ends within its attempt's time",
+            async () => (first = await ReadAsync(First)) != GroupReplyStatus.Unknown);
+        Assert.Equal(GroupReplyStatus.Answered, first);
         using var deadline = new CancellationTokenSource(RaftTestCluster.Deadline);
         await _cluster.Administration.CompleteAsync(new SplitRequest(Encoding.UTF8.GetBytes("m")), TimeProvider.System,
             cancellationToken: deadline.Token);
         await RaftTestCluster.WaitAsync("the gateway's node has heard of the split",
             () => node.Ranges.Find("m"u8).Group != First);
         GroupId second = node.Ranges.Find("m"u8).Group;
-        await RaftTestCluster.WaitAsync("the gateway's silo serves the new group", () => IsServedAsync(second));
+        await RaftTestCluster.WaitAsync("the gateway's silo serves the new group",
+            async () => await ReadAsync(second) == GroupReplyStatus.Answered);
 
-        async Task<bool> IsServedAsync(GroupId group)
+        async Task<GroupReplyStatus> ReadAsync(GroupId group)
         {
             var read = new ReadBatchWriter();
             read.AddGet(ColumnFamily.Default, "x"u8);
             var request = new GroupRequest(RequestKind.LinearizableRead, read.ToArray());
-            return (await connection.ExecuteAsync(group, request)).Status == GroupReplyStatus.Answered;
+            return (await connection.ExecuteAsync(group, request)).Status;
         }
     }
 }

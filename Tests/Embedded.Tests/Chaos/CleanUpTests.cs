@@ -66,8 +66,7 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "stop: the whole process");
         run.Kill();
         await run.WaitForExitAsync().WaitAsync(Deadline);
-        await WaitUntilAsync($"these processes have ended: {string.Join("; ", ProcessesOfTheRun())}",
-            () => ProcessesOfTheRun().Count == 0);
+        await WaitUntilAsync($"no process names {_directory}", () => ProcessesOfTheRun().Count == 0);
     }
 
     [Fact]

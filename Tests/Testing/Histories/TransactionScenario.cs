@@ -21,7 +21,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
     /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Leaves processor time to other tests while this one waits for rows to expire.</summary>
+    /// <summary>Callers rest after every call in a plain run, which leaves processor time to other tests.</summary>
     private readonly SharedRest _rest = new(TimeSpan.FromMilliseconds(Effort.Of(50, thorough: 0)), TimeProvider.System);
 
     private readonly TransactionLoad _load = new(["!", "A", "Z", "z"], TimeProvider.System);
