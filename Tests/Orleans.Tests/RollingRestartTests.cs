@@ -41,13 +41,13 @@ public sealed class RollingRestartTests(SharedSilos shared, ITestOutputHelper ou
         string database = await server.CreatePooledDatabaseAsync("silos");
         await new ClusterDatabase(database).PrepareAsync(CancellationToken.None);
         using var silos = new SiloCluster(_directory, ["--clustering", "postgresql", "--database", database, .. s_patient]);
+        silos.StartMissing();
+        await silos.ReadyAsync();
         await RunAsync(silos, client => client.UseGatewaysOfDatabase(database), "PostgreSQL");
     }
 
     private async Task RunAsync(SiloCluster silos, Action<IClientBuilder> findGateways, string name)
     {
-        silos.StartMissing();
-        await silos.ReadyAsync();
         await using StoreClient client = await StoreClient.ConnectAsync(findGateways);
         // These keys belong to two groups.
         var options = HistoryLoadOptions.For(await client.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
