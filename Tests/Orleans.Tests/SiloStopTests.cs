@@ -55,9 +55,9 @@ public sealed class SiloStopTests : IDisposable
     {
         (int code, string output, string errors) = await silo.EndAsync();
         // The silo warns if a heartbeat falls due while the file is locked.
-        IEnumerable<string> said = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        IEnumerable<string> said = errors.Split('\n')
             .Where(line => !line.Contains("This silo cannot write its heartbeat", StringComparison.Ordinal));
-        Assert.Equal((StopSignals.EndedAtOnce, "", $"ERR Stop: {why}; ended at once. Nothing acknowledged is lost."),
+        Assert.Equal((StopSignals.EndedAtOnce, "", $"ERR Stop: {why}; ended at once. Nothing acknowledged is lost.\n"),
             (code, output, string.Join('\n', said)));
     }
 

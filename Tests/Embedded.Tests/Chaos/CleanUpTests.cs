@@ -66,7 +66,12 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "stop: the whole process");
         run.Kill();
         await run.WaitForExitAsync().WaitAsync(Deadline);
-        await WaitUntilAsync($"no process names {_directory}", () => ProcessesOfTheRun().Count == 0);
+        var watch = Stopwatch.StartNew();
+        while (ProcessesOfTheRun() is { Count: > 0 } left)
+        {
+            Assert.True(watch.Elapsed < Deadline, $"still there: {string.Join("; ", left)}");
+            await Task.Delay(Poll);
+        }
     }
 
     [Fact]
