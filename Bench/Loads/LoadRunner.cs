@@ -57,8 +57,8 @@ internal static class LoadRunner
 
     /// <summary>
     /// The processor time that the load generator spends on one operation. It is the lowest of several short runs,
-    /// because other work of this process can only add to it. It is measured once for each number of clients, and for
-    /// no longer than the first such plan runs.
+    /// because other work of this process can only add to it. It is measured once for each number of clients. The
+    /// short runs together take no longer than the plan's duration.
     /// </summary>
     public static async Task<TimeSpan> CalibrateAsync(LoadPlan plan, CancellationToken cancellationToken)
     {
