@@ -35,6 +35,7 @@ public sealed class SiloNode : IAsyncDisposable
     {
         Name = name;
         Options = options;
+        Ticks = new TickGrid(options.TickPeriod, () => Environment.TickCount64);
         _zone = zone;
         Peers = new NodePeers(this, grains, logger, _stopping.Token);
         _handOver = new HandOver(name, logger, _stopping.Token);
@@ -82,6 +83,8 @@ public sealed class SiloNode : IAsyncDisposable
     public bool IsLeaving => _handOver.HasBegun;
 
     internal OrleansRaftOptions Options { get; }
+
+    internal TickGrid Ticks { get; }
 
     /// <summary>The grains of its replicas.</summary>
     internal NodePeers Peers { get; }
@@ -190,8 +193,11 @@ public sealed class SiloNode : IAsyncDisposable
     {
         try
         {
-            using var timer = new PeriodicTimer(Options.TickPeriod);
-            while (await timer.WaitForNextTickAsync(_stopping.Token)) _store!.Tick();
+            while (true)
+            {
+                await Task.Delay(Ticks.UntilNext(), _stopping.Token);
+                _store!.Tick();
+            }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {

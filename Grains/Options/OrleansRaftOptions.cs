@@ -69,8 +69,8 @@ public sealed class OrleansRaftOptions
     public KvClientOptions Client { get; set; } = new();
 
     /// <summary>
-    /// How often a replica checks its timeouts: at most a third of the heartbeat interval. A follower that is receiving
-    /// entries checks only once per heartbeat interval. Default 25 ms.
+    /// How often a replica checks its timeouts: at most a third of the heartbeat interval. A follower that hears its
+    /// leader checks only once per heartbeat interval. Default 25 ms.
     /// </summary>
     public TimeSpan TickPeriod { get; set; } = TimeSpan.FromMilliseconds(25);
 

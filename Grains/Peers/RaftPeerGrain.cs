@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
@@ -30,7 +29,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     private SiloNode? _node;
     private Replica? _replica;
     private IGrainTimer? _ticks;
-    private LogIndex _appliedAtTick;
+    private bool _isTicking;
     private bool _isDeactivated;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
@@ -111,8 +110,9 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     private void SetTicking(bool isAwake)
     {
         if (_isDeactivated) return;
-        TimeSpan period = isAwake ? nodes.Options.TickPeriod : Timeout.InfiniteTimeSpan;
-        _ticks!.Change(period, period);
+        _isTicking = isAwake;
+        if (isAwake) _ticks!.Change(_node!.Ticks.UntilNext(), nodes.Options.TickPeriod);
+        else _ticks!.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>
@@ -130,12 +130,11 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     {
         if (_replica is not { } replica) return Task.CompletedTask;
         replica.Tick();
-        // A grain timer's tick is costly. A follower that just got entries needs no election soon,
-        // so its next tick can wait.
-        LogIndex applied = replica.Status.Applied;
-        if (applied > _appliedAtTick && replica.Leader != _key.Node && !replica.IsAsleep)
-            _ticks!.Change(nodes.Options.Replica.HeartbeatInterval, nodes.Options.TickPeriod);
-        _appliedAtTick = applied;
+        if (!_isTicking) return Task.CompletedTask;
+        // A grain timer's tick is costly, so a follower skips those that it does not need.
+        TickGrid grid = _node!.Ticks;
+        _ticks!.Change(replica.NeedsFewTicks ? grid.UntilNext(nodes.Options.Replica.HeartbeatInterval) : grid.UntilNext(),
+            nodes.Options.TickPeriod);
         return Task.CompletedTask;
     }
 }

@@ -141,6 +141,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     public bool IsAsleep => Silence.IsAsleep;
 
     /// <summary>
+    /// Whether the next tick can wait for a heartbeat interval, because this replica follows a leader and no election
+    /// is due before then.
+    /// </summary>
+    public bool NeedsFewTicks => Silence.NeedsFewTicks;
+
+    /// <summary>
     /// A recent report on the group; null unless this replica leads and has applied an entry of its own term.
     /// </summary>
     internal GroupReport? Report => _report.Current;
@@ -170,7 +176,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>
     /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
-    /// or has stopped. Once per interval is enough for a follower that is receiving entries.
+    /// or has stopped. Once per interval is enough while <see cref="NeedsFewTicks"/> is true.
     /// </summary>
     public void Tick() => Post(TickInput.Instance);
 

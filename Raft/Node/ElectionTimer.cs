@@ -4,12 +4,13 @@ namespace Orleans.Raft.Core;
 internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
 {
     private SplitMix64 _random = new(options.Seed ^ (options.Id.Value * 0xD6E8FEB86659FD93));
-    private TimeSpan _deadline;
 
     // Invariant: at least one election timeout after the last message from the leader. Leases depend on this.
     private TimeSpan _refuseVotesUntil = start;
 
-    public bool IsDue(TimeSpan now) => now >= _deadline;
+    public TimeSpan Deadline { get; private set; }
+
+    public bool IsDue(TimeSpan now) => now >= Deadline;
 
     public bool RefusesVotes(TimeSpan now) => now < _refuseVotesUntil;
 
@@ -19,7 +20,7 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     public void Restart(TimeSpan from)
     {
         ulong spread = _random.NextBelow((ulong)options.ElectionTimeout.Ticks);
-        _deadline = from + options.ElectionTimeout + TimeSpan.FromTicks((long)spread);
+        Deadline = from + options.ElectionTimeout + TimeSpan.FromTicks((long)spread);
     }
 
     /// <summary>Restarts the timer, and refuses votes for one election timeout.</summary>

@@ -81,6 +81,9 @@ public sealed partial class RaftNode
     /// </summary>
     public long RefusedMessages { get; private set; }
 
+    /// <summary>When a follower gives up its leader unless it hears from it again; null if it follows none.</summary>
+    public TimeSpan? FollowsUntil => Role == Role.Follower && !Leader.IsNone ? _election.Deadline : null;
+
     internal RaftLog Log => _log;
 
     internal ReplicaId VotedFor => _votedFor;

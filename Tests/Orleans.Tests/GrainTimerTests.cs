@@ -45,7 +45,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
             await RaftTestCluster.WaitAsync("a group that is used is ticked", async () =>
             {
                 await _cluster.Store.PutAsync("!k"u8.ToArray(), "v"u8.ToArray());
-                return TicksOf(Busy) >= busy + 300;
+                return TicksOf(Busy) >= busy + 150;
             });
             // Each replica may still have received one tick.
             return TicksOf(Silent) - before <= silent.Length;
@@ -54,6 +54,14 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
         long asleep = TicksOf(Silent);
         await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
         await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 30);
+
+        long[] earlier = TicksOnEachSilo(Busy);
+        await RaftTestCluster.WaitAsync("a follower has skipped many of the ticks that its leader got", async () =>
+        {
+            await _cluster.Store.PutAsync("!k"u8.ToArray(), "v"u8.ToArray());
+            long[] since = [.. TicksOnEachSilo(Busy).Zip(earlier, (now, then) => now - then)];
+            return since.Max() - since.Min() >= 40;
+        });
     }
 
     [Fact]
@@ -92,8 +100,10 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
     private IEnumerable<Replica> ReplicasOf(GroupId group) =>
         RaftTestCluster.Names.Select(silo => _cluster.NodeOf(silo).Store!.Find(group)!);
 
-    private long TicksOf(GroupId group) =>
-        RaftTestCluster.Names.SelectMany(silo => TimersOf(group, silo)).Sum(timer => timer.Ticks);
+    private long TicksOf(GroupId group) => TicksOnEachSilo(group).Sum();
+
+    private long[] TicksOnEachSilo(GroupId group) =>
+        [.. RaftTestCluster.Names.Select(silo => TimersOf(group, silo).Sum(timer => timer.Ticks))];
 
     private Timer[] TimersOf(GroupId group, NodeName silo) => [.. _timers.Values
         .Where(timer => timer.Grain.Key.ToString() == $"{group}/{silo}" && timer.Silo.Equals(_cluster.AddressOf(silo)))];

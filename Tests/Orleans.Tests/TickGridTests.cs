@@ -1,0 +1,30 @@
+using Orleans.Raft.Grains;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+public sealed class TickGridTests
+{
+    [Theory]
+    [InlineData(0, 25, 100)]
+    [InlineData(3, 22, 97)]
+    [InlineData(99, 1, 1)]
+    [InlineData(1_030, 20, 70)]
+    public void Timers_are_due_at_the_same_moments_whenever_they_are_set(long age, int next, int nextRare)
+    {
+        long now = 777;
+        var grid = new TickGrid(TimeSpan.FromMilliseconds(25), () => now);
+        now += age;
+        Assert.Equal(TimeSpan.FromMilliseconds(next), grid.UntilNext());
+        Assert.Equal(TimeSpan.FromMilliseconds(nextRare), grid.UntilNext(TimeSpan.FromMilliseconds(100)));
+    }
+
+    [Theory]
+    [InlineData(30, 100, 90)]
+    [InlineData(30, 10, 30)]
+    [InlineData(0.1, 5, 5)]
+    public void An_interval_is_rounded_down_to_whole_ticks_but_lasts_at_least_one(double period, int interval, int wait)
+    {
+        var grid = new TickGrid(TimeSpan.FromMilliseconds(period), () => 0);
+        Assert.Equal(TimeSpan.FromMilliseconds(wait), grid.UntilNext(TimeSpan.FromMilliseconds(interval)));
+    }
+}
