@@ -59,12 +59,13 @@ internal sealed class StartProfile : IDisposable
     internal static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> file) =>
         file.Length > sizeof(uint) && file.EndsWith(Checksum(file[..^sizeof(uint)])) ? file[..^sizeof(uint)] : [];
 
-    private static byte[] Checksum(ReadOnlySpan<byte> recording)
+    internal static byte[] Checksum(ReadOnlySpan<byte> recording)
     {
         uint sum = uint.MaxValue;
         foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(recording)) sum = BitOperations.Crc32C(sum, word);
         foreach (byte rest in recording[^(recording.Length % sizeof(ulong))..]) sum = BitOperations.Crc32C(sum, rest);
-        return BitConverter.GetBytes(sum);
+        // Without this last step of CRC-32C, one file in 256 would still pass after losing its last byte.
+        return BitConverter.GetBytes(~sum);
     }
 
     private static string CacheFolder() =>

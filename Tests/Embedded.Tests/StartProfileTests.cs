@@ -24,10 +24,21 @@ public sealed class StartProfileTests : IDisposable
         await PutAsync();
         byte[] recorded = await File.ReadAllBytesAsync(file);
         Assert.False(StartProfile.Unwrap(recorded).IsEmpty);
-        Assert.True(StartProfile.Unwrap(recorded.AsSpan(..^1)).IsEmpty);
         await PutAsync();
         Assert.Equal(recorded, await File.ReadAllBytesAsync(file));
         Assert.Equal([file], Directory.GetFileSystemEntries(Cache));
+    }
+
+    [Fact]
+    public void A_profile_that_lost_its_last_byte_is_refused_whatever_it_holds()
+    {
+        for (int last = 0; last <= byte.MaxValue; last++)
+        {
+            byte[] recording = [.. "a recording"u8, (byte)last];
+            byte[] file = [.. recording, .. StartProfile.Checksum(recording)];
+            Assert.Equal(recording, StartProfile.Unwrap(file).ToArray());
+            Assert.True(StartProfile.Unwrap(file.AsSpan(..^1)).IsEmpty, $"The last byte of the recording is {last}.");
+        }
     }
 
     [Fact]
