@@ -13,7 +13,7 @@ public class ReplayTests
     [Fact]
     public void A_seed_gives_the_same_trace_in_two_processes()
     {
-        int seconds = Effort.Of(5, thorough: 15);
+        int seconds = Effort.Of(2, thorough: 15);
         string there = RunInProcess("--seed", "7", "--seeds", "2", "--seconds", $"{seconds}");
         foreach (ulong seed in new ulong[] { 7, 8 })
         {
@@ -43,8 +43,9 @@ public class ReplayTests
     {
         var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(5) };
         Assert.Equal(drawn, options.StorageUsed);
-        ulong trace = Simulator.Simulation.Run(options).TraceHash;
-        Assert.Equal(trace, Simulator.Simulation.Run(options with { Storage = drawn }).TraceHash);
+        SimulationOptions run = options with { Duration = TimeSpan.FromSeconds(Effort.Of(1, thorough: 5)) };
+        ulong trace = Simulator.Simulation.Run(run).TraceHash;
+        Assert.Equal(trace, Simulator.Simulation.Run(run with { Storage = drawn }).TraceHash);
         FaultKind[] kinds = [.. FaultSchedule.Draw(options).Faults.Select(fault => fault.Kind)];
         Assert.All(kinds, kind => Assert.True(FaultSchedule.IsOf(drawn, kind), $"{kind} on {drawn}"));
         Assert.Equal(drawn == SimulatedStorage.Databases, kinds.Contains(FaultKind.SecondOpening));

@@ -19,7 +19,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     private static readonly int FewestSeeds = Effort.Of(4, thorough: 16);
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
     private static readonly SimulationOptions Shorter =
-        new() { Duration = TimeSpan.FromSeconds(Effort.Of(10, thorough: 20)) };
+        new() { Duration = TimeSpan.FromSeconds(Effort.Of(7, thorough: 20)) };
 
     /// <summary>Runs seeds, on disks and on databases, until every fault, situation and call has occurred.</summary>
     [Fact]

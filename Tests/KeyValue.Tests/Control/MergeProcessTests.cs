@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.AdministrationStatus;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -83,15 +84,16 @@ public sealed class MergeProcessTests
     public void A_source_is_never_both_taken_over_and_thawed_and_every_merge_ends(double loss)
     {
         int taken = 0, thawed = 0, failedWrites = 0;
-        for (int seed = 0; seed < 200; seed++)
+        int seeds = Effort.Of(80, thorough: 200);
+        for (int seed = 0; seed < seeds; seed++)
         {
             MergeWorld world = Trouble(seed, loss);
             if (world.Target.HasTaken) taken++;
             if (world.Source.IsThawed) thawed++;
             failedWrites += world.FailedWrites;
         }
-        Assert.True(taken > 10 && thawed > 10, $"{taken} merges succeeded and {thawed} were given up");
-        Assert.True(failedWrites > 50, $"only {failedWrites} writes of rows failed");
+        Assert.True(taken > seeds / 20 && thawed > seeds / 20, $"{taken} merges succeeded and {thawed} were given up");
+        Assert.True(failedWrites > seeds / 4, $"only {failedWrites} writes of rows failed");
     }
 
     /// <summary>

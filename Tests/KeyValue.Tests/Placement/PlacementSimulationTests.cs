@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.Placement.PlacementWorld;
 
 namespace Orleans.Raft.KeyValue.Tests.Placement;
@@ -70,7 +71,7 @@ public sealed class PlacementSimulationTests
         {
             CatchUpRounds = () => random.Next(4),
         }.WithNodes(nodes, _ => $"zone-{random.Next(zones)}");
-        int groups = 1 + random.Next(30);
+        int groups = 1 + random.Next(Effort.Of(12, thorough: 30));
         for (uint id = 1; id <= groups; id++)
         {
             int[] placed =

@@ -144,14 +144,15 @@ public sealed class SplitClusterTests
     public void A_crash_of_one_or_all_nodes_right_after_the_split_loses_nothing(ulong seed)
     {
         var random = new Random((int)seed);
-        for (int round = 0; round < 6; round++)
+        int rounds = Effort.Of(2, thorough: 6);
+        for (int round = 0; round < rounds; round++)
         {
             StoreCluster cluster = Start((seed * 100) + (ulong)round, logBytes: 1 << 12);
             var load = new AppendLoad(cluster, 4, (int)seed);
             cluster.RunFor(TimeSpan.FromMilliseconds(500 + random.Next(500)));
             Running<SplitAnswer> split = cluster.Begin(() =>
                 cluster.ReplicaOn(cluster.Leader()).SplitAsync(Bytes.Of("m"), Second));
-            cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(round < 3 ? 30 : 300)));
+            cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(round < rounds / 2 ? 30 : 300)));
             NodeName[] crashed = random.Next(3) == 0 ? [cluster.Names[random.Next(3)]] : [.. cluster.Names];
             foreach (NodeName node in crashed) cluster.CrashNode(node);
             cluster.RunFor(TimeSpan.FromMilliseconds(random.Next(300)));

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
@@ -19,7 +20,7 @@ public sealed class VersionTests
         lower.Open(60_000);
         TestGroup upper = MergeTests.Split(lower, "m"u8, new GroupId(100));
         int removed = 0;
-        for (uint round = 1; round < 40; round++)
+        for (uint round = 1; round < Effort.Of(15, thorough: 40); round++)
         {
             for (int i = 0; i < 60; i++)
             {

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Fuzz.Tests;
 /// <summary>A short run of <c>Tests/Fuzz</c>, with one fixed seed and one new seed each time.</summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
-    private static readonly long Inputs = Effort.Scaled(4_000);
+    private static readonly long Inputs = Effort.Of(600, thorough: 4_000);
 
     public static TheoryData<string> Names => [.. Targets.All.Select(target => target.Name)];
 

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Linearizability.Tests;
 /// <summary>Compares the checker and its reductions with a search of all orders.</summary>
 public class BruteForceTests
 {
-    private static readonly int Scale = Effort.Of(1, thorough: 5);
+    private static readonly int Scale = Effort.Of(1, thorough: 10);
 
     private static readonly int[][] Mixes =
     [
@@ -21,7 +21,7 @@ public class BruteForceTests
     public void The_checker_agrees_with_brute_force_on_small_histories(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
-        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 1_200 * Scale; seed++)
+        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 600 * Scale; seed++)
         {
             var shape = Shape(seed, 3 + seed % 6, uniqueValues);
             var made = RandomHistory.Make(shape, seed);
@@ -29,8 +29,8 @@ public class BruteForceTests
             Count(Judge(RandomHistory.Mutate(made, seed), seed, remember: false));
             Count(Judge(RandomHistory.Mutate(RandomHistory.Mutate(made, seed + 1), seed), seed, remember: false));
         }
-        Assert.True(good > 200 * Scale, $"only {good} of the mutated histories are good");
-        Assert.True(bad > 200 * Scale, $"only {bad} of the mutated histories are bad");
+        Assert.True(good > 100 * Scale, $"only {good} of the mutated histories are good");
+        Assert.True(bad > 100 * Scale, $"only {bad} of the mutated histories are bad");
 
         void Count(bool linearizable) => _ = linearizable ? good++ : bad++;
     }
@@ -41,15 +41,15 @@ public class BruteForceTests
     public void The_checker_agrees_with_an_unoptimized_search_on_longer_histories(int lot, bool uniqueValues)
     {
         int good = 0, bad = 0;
-        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 300 * Scale; seed++)
+        for (int seed = lot * 1_000_000; seed < lot * 1_000_000 + 150 * Scale; seed++)
         {
             var shape = Shape(seed, 10 + seed % 7, uniqueValues);
             var made = RandomHistory.Make(shape, seed);
             Oracles.Verify(made, LinearizabilityChecker.Check(made));
             _ = Judge(RandomHistory.Mutate(made, seed), seed, remember: true) ? good++ : bad++;
         }
-        Assert.True(good > 40 * Scale, $"only {good} of the mutated histories are good");
-        Assert.True(bad > 40 * Scale, $"only {bad} of the mutated histories are bad");
+        Assert.True(good > 20 * Scale, $"only {good} of the mutated histories are good");
+        Assert.True(bad > 20 * Scale, $"only {bad} of the mutated histories are bad");
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public class BruteForceTests
     {
         foreach (int operations in new[] { 20, 40, 80, 200 })
         {
-            for (int seed = 0; seed < 8_000 * Scale / operations; seed++)
+            for (int seed = 0; seed < 4_000 * Scale / operations; seed++)
             {
                 int[] mix = Mixes[seed % Mixes.Length];
                 var made = RandomHistory.Make(new(operations, 8, keys, unknownPercent, true, mix), seed);

@@ -27,6 +27,7 @@ public class LargeHistoryTests(ITestOutputHelper output)
     public void Linearizable_histories_are_accepted_with_an_order_that_proves_it(string name, int operations, int keys,
         int unknownPercent, bool uniqueValues, int[] weights)
     {
+        operations = Effort.Scaled(operations);
         var entries = RandomHistory.Make(new(operations, 8, keys, unknownPercent, uniqueValues, weights), 1);
         var watch = Stopwatch.StartNew();
         LinearizabilityResult result = LinearizabilityChecker.Check(entries);
