@@ -1,4 +1,5 @@
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.Bench.Tests;
@@ -59,7 +60,7 @@ public sealed class PostgresTests
     public async Task A_cluster_on_its_own_servers_is_measured_beside_pgbench_and_removed_afterwards()
     {
         using var data = ScratchDirectory.Create(Path.GetTempPath(), "bench-test");
-        LoadPlan plan = s_plan with { Clients = 4 };
+        LoadPlan plan = s_plan with { Clients = 4, Duration = TimeSpan.FromMilliseconds(Effort.Scaled(1_000)) };
         await using (PostgresLoad load = await PostgresLoad.StartAsync(data.Path, groups: 2, plan, default))
         {
             await PostgresServer.WaitUntilAsync("puts are measured", async () =>

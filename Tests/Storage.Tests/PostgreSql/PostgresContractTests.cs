@@ -19,7 +19,7 @@ public sealed class PostgresContractTests(PostgresFixture fixture) : IClassFixtu
     [MemberData(nameof(Tests))]
     public async Task The_contract_of_every_storage_holds_on_a_server(string test)
     {
-        PostgresMachine machine = await fixture.MakeSlotAsync();
+        PostgresMachine machine = await fixture.MakeSlotBesideOthersAsync();
         var contract = new OnServer(machine);
         typeof(StorageContract).GetMethod(test)!.CreateDelegate<Action>(contract)();
         if (machine.Storage is { } storage) await storage.DisposeAsync();

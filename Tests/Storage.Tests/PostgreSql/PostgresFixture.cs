@@ -8,6 +8,7 @@ public sealed class PostgresFixture : IAsyncLifetime
 {
     private PostgresServer? _server;
     private int _slots;
+    private string? _sharedConnection;
 
     public PostgresServer Server => _server ?? throw new InvalidOperationException("There is no server.");
 
@@ -24,6 +25,16 @@ public sealed class PostgresFixture : IAsyncLifetime
     /// <summary>Makes a slot in a new database, with a role of its own.</summary>
     public async Task<PostgresMachine> MakeSlotAsync() =>
         await PostgresMachine.MakeAsync(Server, $"db{Interlocked.Increment(ref _slots)}");
+
+    /// <summary>Makes a slot in a database that other tests use too. That takes less time than a new database.</summary>
+    public async Task<PostgresMachine> MakeSlotBesideOthersAsync()
+    {
+        const string Database = "shared";
+        _sharedConnection ??= await Server.CreateDatabaseAsync(Database);
+        string slot = $"Slot-{Interlocked.Increment(ref _slots)}";
+        return await PostgresMachine.MakeAsync(Server, Database,
+            new PostgresOptions { ConnectionString = _sharedConnection, Slot = slot });
+    }
 }
 
 /// <summary>One node's storage in a real database, with real threads and a real clock.</summary>
@@ -31,11 +42,11 @@ public sealed class PostgresMachine : StorageMachine
 {
     private readonly ConcurrentExclusiveSchedulerPair _schedulers = new();
 
-    private PostgresMachine(PostgresServer server, string database, string connection)
+    private PostgresMachine(PostgresServer server, string database, PostgresOptions options)
     {
         Server = server;
         Database = database;
-        Options = new PostgresOptions { ConnectionString = connection, Slot = "Slot-1" };
+        Options = options;
         Schema = new SlotSchema(Options);
     }
 
@@ -56,13 +67,20 @@ public sealed class PostgresMachine : StorageMachine
 
     public override long Flushes => throw new NotSupportedException();
 
-    public override int SnapshotsKept => int.Parse(Query("select count(*) from "
-        + "(select from \"slot-1\".snapshot_chunk group by incarnation, snapshot) as snapshots"));
+    public override int SnapshotsKept => int.Parse(Query("select count(*) from (select from "
+        + $"\"{Options.Slot.ToLowerInvariant()}\".snapshot_chunk group by incarnation, snapshot) as snapshots"));
 
     public static async Task<PostgresMachine> MakeAsync(PostgresServer server, string database,
         string? tablespace = null)
     {
-        var machine = new PostgresMachine(server, database, await server.CreateDatabaseAsync(database, tablespace));
+        string connection = await server.CreateDatabaseAsync(database, tablespace);
+        return await MakeAsync(server, database, new PostgresOptions { ConnectionString = connection, Slot = "Slot-1" });
+    }
+
+    /// <summary>Makes a slot in a database that exists.</summary>
+    public static async Task<PostgresMachine> MakeAsync(PostgresServer server, string database, PostgresOptions options)
+    {
+        var machine = new PostgresMachine(server, database, options);
         Assert.EndsWith(": the tables were made (version 1).", await machine.Schema.PrepareAsync(Guid.NewGuid),
             StringComparison.Ordinal);
         return machine;

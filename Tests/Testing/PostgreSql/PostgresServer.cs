@@ -290,7 +290,8 @@ public sealed class PostgresServer : IAsyncDisposable
         {
             if (Stopwatch.GetElapsedTime(start) > TimeSpan.FromMinutes(3))
                 throw new TimeoutException($"Waited for three minutes until {what}.");
-            await Task.Delay(20);
+            // Most conditions open a connection, which starts a process. So a long wait asks less often.
+            await Task.Delay((int)Math.Clamp(Stopwatch.GetElapsedTime(start).TotalMilliseconds / 4, 20, 200));
         }
     }
 
