@@ -2,9 +2,12 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Runtime settings that the programs started by this suite inherit.</summary>
+/// <summary>Settings of the programs that this suite starts.</summary>
 internal static class ChildRuntime
 {
+    /// <summary>Options of <c>nice</c> for programs that mostly compute, and would slow down other tests' silos.</summary>
+    internal static readonly string[] LowPriority = ["-n", "5"];
+
     /// <summary>
     /// The programs run for only seconds. Recompiling their hot code costs more than it saves. They also do not need
     /// the 256 MiB that <c>./test</c> lets a process allocate between collections.

@@ -84,8 +84,8 @@ public sealed partial class DockerTests : IDisposable
         foreach (Match publish in Publish().Matches(Dockerfile))
         {
             string folder = Path.Combine(published, Path.GetFileName(publish.Groups[2].Value));
-            await RunAsync("dotnet", ["publish", publish.Groups[1].Value, "-c", Configuration(), "--no-build", "-v",
-                "quiet", "-m:1", "-o", folder], s_root);
+            await RunAsync("nice", [.. ChildRuntime.LowPriority, "dotnet", "publish", publish.Groups[1].Value, "-c",
+                Configuration(), "--no-build", "-v", "quiet", "-m:1", "-o", folder], s_root);
         }
         Directory.CreateDirectory(data);
         MakeOrdinary(data);

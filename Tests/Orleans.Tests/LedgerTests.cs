@@ -11,7 +11,7 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(SharedSilos))]
 public sealed class LedgerTests(SharedSilos shared, ITestOutputHelper output)
 {
-    /// <summary>Kills all silos at once. <see cref="SiloDeathTests"/> kills one at a time.</summary>
+    /// <summary>Kills all silos at once. <see cref="SiloKills"/> kills one at a time.</summary>
     [Fact]
     public async Task No_acknowledged_write_is_lost_when_all_silos_are_killed_at_once()
     {

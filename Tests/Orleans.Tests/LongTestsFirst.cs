@@ -2,8 +2,8 @@ using Orleans.Raft.Chaos.Silos.Tests;
 using Orleans.Raft.Hosts.Tests;
 using Xunit.Abstractions;
 
-// These tests mostly wait for timeouts and for other processes, so three can run at once on two cores.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+// These tests mostly wait for timeouts and for other processes, so four can run at once on two cores.
+[assembly: CollectionBehavior(MaxParallelThreads = 4)]
 [assembly: TestCollectionOrderer("Orleans.Raft.Orleans.Tests.LongTestsFirst", "Orleans.Raft.Orleans.Tests")]
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -15,7 +15,7 @@ public sealed class LongTestsFirst : ITestCollectionOrderer
     [
         nameof(HostsRunTests), nameof(SharedSilos), nameof(SharedSlots), nameof(SiloProcessTests),
         nameof(SilosRunTests), DockerTests.Publishing, nameof(SiloStopTests), nameof(PostgresClusterTests),
-        nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
+        nameof(SlotSiloDeathTests), nameof(SeedProcessTests), nameof(ApplicationGrowthTests),
         nameof(OrderedStartTests), nameof(NetworkTests), nameof(SeedGroupTests), nameof(LostSeedsTests),
         nameof(SharedFailingCluster), nameof(SecuritySettingsTests), nameof(SharedCluster),
     ];
