@@ -14,9 +14,6 @@ public sealed class PackageFeed : IAsyncLifetime
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(9);
 
-    /// <summary>./test runs a compiler server and stops it afterwards. Other runs must not leave one running.</summary>
-    private static readonly bool HasCompiler = Environment.GetEnvironmentVariable("SharedCompilationId") is not null;
-
     public string Folder { get; } = Directory.CreateTempSubdirectory("packages-").FullName;
 
     /// <summary>New for each run, so that no cache can hold an older package of this version.</summary>
@@ -58,8 +55,8 @@ public sealed class PackageFeed : IAsyncLifetime
             WorkingDirectory = Folder,
             Environment =
             {
-                // A compiler that this starts is several times slower if it is not allowed to optimize its hot code.
-                ["DOTNET_TC_CallCounting"] = HasCompiler ? "0" : "1",
+                // The compiler is several times slower if it is not allowed to optimize its hot code.
+                ["DOTNET_TC_CallCounting"] = "1",
                 // An installed tool looks for the runtime in the system's folders and in DOTNET_ROOT.
                 ["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../..")),
             },
@@ -105,7 +102,9 @@ public sealed class PackageFeed : IAsyncLifetime
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // Third-party packages are read from the machine's cache, but nothing is written to it.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
-        await RunAsync("dotnet", "build", solution, "-m:1", $"-p:UseSharedCompilation={HasCompiler}", "-p:NuGetAudit=false",
+        // ./test runs a compiler server and stops it afterwards. Other runs must not leave a server running.
+        bool hasCompiler = Environment.GetEnvironmentVariable("SharedCompilationId") is not null;
+        await RunAsync("dotnet", "build", solution, "-m:1", $"-p:UseSharedCompilation={hasCompiler}", "-p:NuGetAudit=false",
             "-p:TreatWarningsAsErrors=true", "-p:RunAnalyzers=false", $"-p:RestoreAdditionalProjectSources={Packages}",
             $"-p:RestorePackagesPath={Folder}/cache", $"-p:RestoreAdditionalProjectFallbackFolders={cache}");
     }
