@@ -12,7 +12,7 @@ public sealed class FloorTests
         "Routing", "Client", "Maintenance",                                      // Called by applications.
     ];
 
-    public static TheoryData<string> Projects => [.. Repository.ProjectFolders()];
+    public static TheoryData<string> Projects => [.. Repository.ProjectFolders(), .. Repository.TestProjectFolders()];
 
     [Theory]
     [MemberData(nameof(Projects))]

@@ -5,7 +5,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Finds which folders of a project use each other's types. The project's root counts as a folder.</summary>
+/// <summary>
+/// Finds which folders of a project use each other's types. The project's root and each nested folder count as folders.
+/// </summary>
 internal sealed class FolderUses
 {
     // Types of other projects stay unresolved, because only this project's types matter here.
@@ -82,9 +84,8 @@ internal sealed class FolderUses
         found.Add(what);
     }
 
-    private static string FolderOf(string project, string file)
-    {
-        string[] parts = Path.GetRelativePath(Repository.PathOf(project), file).Split(Path.DirectorySeparatorChar);
-        return parts.Length == 1 ? project : parts[0];
-    }
+    private static string FolderOf(string project, string file) =>
+        Path.GetDirectoryName(Path.GetRelativePath(Repository.PathOf(project), file)) is { Length: > 0 } folder
+            ? folder
+            : project;
 }

@@ -12,9 +12,13 @@ internal static class Repository
         Directory.EnumerateFiles(PathOf(folder), "*.cs", SearchOption.AllDirectories).Where(file => !IsBuilt(file));
 
     /// <summary>The folders of projects that are not tests.</summary>
-    public static IEnumerable<string> ProjectFolders() => Directory.GetDirectories(Root)
+    public static IEnumerable<string> ProjectFolders() => ProjectsIn(Root);
+
+    public static IEnumerable<string> TestProjectFolders() => ProjectsIn(PathOf("Tests"));
+
+    private static IEnumerable<string> ProjectsIn(string parent) => Directory.GetDirectories(parent)
         .Where(directory => Directory.EnumerateFiles(directory, "*.csproj").Any())
-        .Select(directory => Path.GetFileName(directory)!);
+        .Select(directory => Path.GetRelativePath(Root, directory));
 
     private static bool IsBuilt(string file)
     {

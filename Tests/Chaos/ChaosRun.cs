@@ -4,46 +4,6 @@ using Orleans.Raft.Linearizability;
 
 namespace Orleans.Raft.Chaos;
 
-/// <summary>The duration, load and faults of a run.</summary>
-/// <param name="Duration">The minimum duration. The run goes on until it has done enough for a verdict.</param>
-/// <param name="Clients">Clients whose histories are checked.</param>
-/// <param name="OperationsPerSecond">The maximum for all clients together.</param>
-/// <param name="Kinds">Kinds of faults; empty for no faults.</param>
-public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, double OperationsPerSecond,
-    IReadOnlyList<string> Kinds)
-{
-    /// <summary>
-    /// The number of clients that make unique writes, in addition to the clients that record histories.
-    /// </summary>
-    public const int Writers = 2;
-
-    /// <summary>
-    /// The number of operations in one history, not counting refused ones. It is smaller at low request rates.
-    /// </summary>
-    public int HistoryOperations => (int)Math.Clamp(10 * OperationsPerSecond, 500, ChaosRun.MostHistoryOperations);
-
-    /// <summary>
-    /// A run that takes longer has failed. The limit covers the duration, a whole history at this rate, and some
-    /// minutes to undo faults and read everything back.
-    /// </summary>
-    public TimeSpan Limit { get; init; } =
-        Duration + TimeSpan.FromMinutes(5)
-        + TimeSpan.FromSeconds(2 * ChaosRun.MostHistoryOperations / OperationsPerSecond);
-
-    /// <summary>The time allowed to inject and undo one fault. A silo may take two minutes to restart.</summary>
-    public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(3);
-
-    /// <summary>The time allowed after a fault for all nodes to become healthy.</summary>
-    public TimeSpan HealLimit { get; init; } = TimeSpan.FromSeconds(90);
-
-    /// <summary>
-    /// The time allowed for running work to end after a failed check or an interruption. A call may take one minute.
-    /// </summary>
-    public TimeSpan EndLimit { get; init; } = TimeSpan.FromSeconds(90);
-
-    public static int AllClients(int clients) => clients + Writers;
-}
-
 /// <summary>What a run did and found.</summary>
 /// <param name="Failures">The checks that failed; empty if the run passed.</param>
 public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, int Unique,
@@ -56,9 +16,6 @@ public sealed record ChaosResult(TimeSpan Elapsed, Tally Tally, int Histories, i
 /// <param name="directory">Receives the pictures of violations.</param>
 public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string directory, Action<string> report)
 {
-    /// <summary>The most operations in one history, not counting refused ones.</summary>
-    public const int MostHistoryOperations = 2000;
-
     /// <summary>A history or a run with a larger share of unknown outcomes proves too little.</summary>
     private const double MaxUnknownShare = 0.1;
 
@@ -84,7 +41,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
         int unknown = Count(entries, OperationOutcome.Unknown);
         int counted = entries.Count - Count(entries, OperationOutcome.Refused);
         // A single fault leaves one unknown outcome per client, so the share in a short history says little.
-        if (counted < MostHistoryOperations || unknown <= counted * MaxUnknownShare) return null;
+        if (counted < ChaosOptions.MostHistoryOperations || unknown <= counted * MaxUnknownShare) return null;
         return string.Create(CultureInfo.InvariantCulture, $"{unknown} of {counted} operations have an unknown "
             + $"outcome, more than {MaxUnknownShare:P0}; it says too little");
     }

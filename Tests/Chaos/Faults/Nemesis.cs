@@ -97,6 +97,3 @@ public sealed class Nemesis(IChaosHost host, ChaosOptions options, Pace pace, Ac
     private static bool IsOfTheStore(Exception failure) => failure is TimeoutException or InvalidOperationException
         or ChildGoneException or UnavailableException or ChaosException;
 }
-
-/// <summary>Thrown when the store does not recover from a fault, or does not answer.</summary>
-public sealed class ChaosException(string message, Exception? inner = null) : Exception(message, inner);

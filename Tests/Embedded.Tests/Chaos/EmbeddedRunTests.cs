@@ -24,7 +24,7 @@ public sealed class EmbeddedRunTests(ITestOutputHelper output)
         var command = new ChaosCommand("embedded", TimeSpan.FromSeconds(seconds), seed, Clients: 8,
             Rate: Effort.Of(100, thorough: 400), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosRun.MostHistoryOperations));
+        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosOptions.MostHistoryOperations));
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));
         Assert.Contains("kill", command.Result.Faults.Keys);
         Assert.Contains("merge", command.Result.Faults.Keys);

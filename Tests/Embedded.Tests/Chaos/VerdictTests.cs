@@ -96,10 +96,10 @@ public sealed class VerdictTests : IDisposable
         var host = new FakeHost { Declines = number => number % 2 == 0 };
         IKeyValueStore[] stores = [.. Enumerable.Range(0, 8).Select(host.StoreOf)];
         var load = new HistoryLoad(stores, window: 1, seed: 1, new Pace(1_000_000), new Tally());
-        await load.RunAsync(ChaosRun.MostHistoryOperations, CancellationToken.None);
+        await load.RunAsync(ChaosOptions.MostHistoryOperations, CancellationToken.None);
         int refused = load.History.Entries().Count(entry => entry.Outcome == OperationOutcome.Refused);
         Assert.True(refused > 0);
-        Assert.True(load.History.Count - refused >= ChaosRun.MostHistoryOperations);
+        Assert.True(load.History.Count - refused >= ChaosOptions.MostHistoryOperations);
     }
 
     [Fact]

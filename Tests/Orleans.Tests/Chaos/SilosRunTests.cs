@@ -18,7 +18,7 @@ public sealed class SilosRunTests(ITestOutputHelper output)
         var command = new ChaosCommand("silos", TimeSpan.FromSeconds(Effort.Of(1, thorough: 20)), seed, Clients: 8,
             Rate: Effort.Of(70, thorough: 300), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosRun.MostHistoryOperations));
+        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosOptions.MostHistoryOperations));
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));
         Assert.Contains("kill", command.Result.Faults.Keys);
     }

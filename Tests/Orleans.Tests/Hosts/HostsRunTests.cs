@@ -42,7 +42,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
         int rate = Effort.Of(60, thorough: cuts.Length == 1 ? 800 : 300);
         var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, rate, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosRun.MostHistoryOperations));
+        Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosOptions.MostHistoryOperations));
         Assert.Equal(cuts.Order(), command.Reports.Select(cut => cut.Kind).Distinct().Order());
     }
 }

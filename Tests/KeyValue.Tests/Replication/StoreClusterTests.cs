@@ -4,7 +4,7 @@ using Orleans.Raft.Testing;
 using Xunit;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
-namespace Orleans.Raft.KeyValue.Tests;
+namespace Orleans.Raft.KeyValue.Tests.Replication;
 
 /// <summary>Tests the simulated cluster's faults, because a fault without an effect would prove nothing.</summary>
 public class StoreClusterTests
@@ -143,7 +143,7 @@ public class StoreClusterTests
         // The follower's clock jumps two minutes ahead, so it misses its leader and asks for pre-votes.
         int asked = 0;
         cluster.Network.Sent = (from, _, frame) =>
-            asked += from == fast && Replication.LeadershipTests.Carries<PreVote>(frame) ? 1 : 0;
+            asked += from == fast && LeadershipTests.Carries<PreVote>(frame) ? 1 : 0;
         cluster.RunFor(Seconds(5));
         Assert.Equal(0, asked);
         cluster.ClockOf(fast).Jump(Seconds(120));

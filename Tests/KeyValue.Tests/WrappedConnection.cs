@@ -1,6 +1,6 @@
 using Orleans.Raft.Core;
 
-namespace Orleans.Raft.KeyValue.Tests.Client;
+namespace Orleans.Raft.KeyValue.Tests;
 
 /// <summary>A connection that counts attempts and lets a test decide what happens to each.</summary>
 internal sealed class WrappedConnection(IStoreConnection inner) : IStoreConnection
