@@ -8,7 +8,7 @@ internal static partial class SiloNodeLog
     [LoggerMessage(52, LogLevel.Warning, "{Node}: waiting for {Nodes} to form the cluster")]
     public static partial void Waiting(ILogger logger, NodeName node, string nodes);
 
-    [LoggerMessage(58, LogLevel.Information, "{Node}: is still opening its replicas of {Groups}")]
+    [LoggerMessage(58, LogLevel.Information, "{Node} is still opening its replicas of {Groups}")]
     public static partial void Opening(ILogger logger, NodeName node, string groups);
 
     [LoggerMessage(54, LogLevel.Information, "{Node}: handing over the leadership of its groups")]

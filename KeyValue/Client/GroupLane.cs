@@ -43,7 +43,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_pumping) return;
             _pumping = true;
         }
-        // Start at the end of the scheduler's queue, so that callers about to run can still join the first batch.
+        // Start at the end of the scheduler's queue, so that callers about to run still get into the first batch.
         _ = Task.Factory.StartNew(static lane => ((GroupLane)lane!).PumpAsync(), this, CancellationToken.None,
             TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
     }
@@ -82,7 +82,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private async Task PumpAsync()
     {
-        // A lane that was idle joins the waiting lanes. Otherwise it would send its first call alone.
+        // A lane that was idle waits with the other lanes. Otherwise it would send its first call alone.
         if (Convoy?.Boarding is { } boarding)
         {
             await boarding;

@@ -4,8 +4,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Lets an idle group fall silent, which means that it sends no messages and needs no ticks. Also watches the nodes
-/// whose failure must wake the group. Used only within the replica's turn, but any thread may use
-/// <see cref="IsAsleep"/>, <see cref="NeedsFewTicks"/> and <see cref="SetTicking"/>.
+/// whose failure must wake the group, and tells the host when a follower may skip ticks. Used only within the replica's
+/// turn, but any thread may use <see cref="IsAsleep"/>, <see cref="NeedsFewTicks"/> and <see cref="SetTicking"/>.
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
@@ -14,7 +14,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     private TimeSpan? _alarm;
     private volatile bool _isAsleep;
 
-    // When this follower gives up its leader, as TimeSpan.Ticks; 0 if it follows none.
+    // The core's FollowsUntil, as TimeSpan.Ticks; 0 if this replica has no leader to follow.
     private long _followsUntil;
 
     /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>

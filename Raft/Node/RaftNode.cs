@@ -81,7 +81,10 @@ public sealed partial class RaftNode
     /// </summary>
     public long RefusedMessages { get; private set; }
 
-    /// <summary>When a follower gives up its leader unless it hears from it again; null if it follows none.</summary>
+    /// <summary>
+    /// The time at which this follower starts an election unless it hears from its leader. Null if this replica is no
+    /// follower or has no leader.
+    /// </summary>
     public TimeSpan? FollowsUntil => Role == Role.Follower && !Leader.IsNone ? _election.Deadline : null;
 
     internal RaftLog Log => _log;

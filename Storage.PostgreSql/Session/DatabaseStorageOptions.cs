@@ -10,7 +10,7 @@ public sealed record DatabaseStorageOptions
     /// <summary>The scheduler that builds flushes and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }
 
-    /// <summary>Measures how long a flush takes, and the pauses between attempts.</summary>
+    /// <summary>The clock that times flushes and the pauses between attempts.</summary>
     public required TimeProvider Time { get; init; }
 
     /// <summary>

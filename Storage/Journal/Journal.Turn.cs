@@ -8,7 +8,7 @@ namespace Orleans.Raft.Storage;
 /// </summary>
 internal sealed partial class Journal
 {
-    // Only the turn uses these.
+    // Only the journal's turn uses these fields, so they need no lock.
     private readonly Queue<JournalRequest> _pending = new();
     private readonly List<JournalRequest> _inFlight = [];
 

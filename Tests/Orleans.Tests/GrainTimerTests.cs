@@ -54,11 +54,15 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
         long asleep = TicksOf(Silent);
         await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
         await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 30);
+    }
 
+    [Fact]
+    public async Task A_follower_that_gets_only_heartbeats_skips_ticks()
+    {
         long[] earlier = TicksOnEachSilo(Busy);
         await RaftTestCluster.WaitAsync("a follower has skipped many of the ticks that its leader got", async () =>
         {
-            await _cluster.Store.PutAsync("!k"u8.ToArray(), "v"u8.ToArray());
+            await _cluster.Store.GetAsync("!k"u8.ToArray()); // Keeps the group awake without sending entries.
             long[] since = [.. TicksOnEachSilo(Busy).Zip(earlier, (now, then) => now - then)];
             return since.Max() - since.Min() >= 40;
         });

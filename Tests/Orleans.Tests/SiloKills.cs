@@ -13,6 +13,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Kills silo processes while clients use them, and checks that no acknowledged write is lost.</summary>
 internal static class SiloKills
 {
+    /// <summary>Kills silos one at a time under load, and checks the history.</summary>
     /// <param name="name">Where the replicas are, for the output.</param>
     /// <param name="holdersAsync">Finds the silo of each slot; null if there are no slots.</param>
     public static async Task RunAsync(SiloCluster silos, string name,

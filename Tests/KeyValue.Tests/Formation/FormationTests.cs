@@ -310,7 +310,7 @@ public class FormationTests
     }
 
     [Fact]
-    public void A_formed_node_that_is_configured_differently_later_does_not_start()
+    public void A_formed_node_does_not_start_if_its_configuration_has_changed()
     {
         bool changed = false;
         var cluster = new StoreCluster(new StoreClusterOptions

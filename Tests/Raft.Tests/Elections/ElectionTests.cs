@@ -229,7 +229,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Partitioned_candidate_follows_the_leader_of_a_newer_term_when_it_hears_it()
+    public void A_partitioned_candidate_follows_a_newer_leader_once_it_hears_from_it()
     {
         foreach (bool byAppend in new[] { false, true })
         {
@@ -308,7 +308,7 @@ public sealed class ElectionTests
 
     private static Lone In(Role role)
     {
-        // The replica ends up in term 1 in every role.
+        // Whatever its role, the replica is in term 1 afterwards.
         var lone = new Lone(disk: TestDisk.With(role is Role.Candidate or Role.Leader ? 0ul : 1, ReplicaId.None, 0));
         lone.Wait(ElectionTimeout);
         return role switch
