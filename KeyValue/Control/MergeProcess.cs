@@ -68,7 +68,7 @@ internal static class MergeProcess
     private static MergeStep NextRunning(PlannedMerge merge, in MergeView view, TimeSpan limit, FaultPoints faults)
     {
         string? problem = view.Trouble
-            ?? (view.OrderedFor >= limit ? $"it has taken more than {limit.TotalSeconds:F0} s" : null);
+            ?? (view.OrderedFor >= limit ? $"it has taken more than {limit.TotalSeconds:0.###} s" : null);
         if (problem is not null)
         {
             return faults.Has(FaultPoint.ThawWithoutAbandon)

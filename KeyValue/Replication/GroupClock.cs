@@ -25,7 +25,7 @@ internal sealed class GroupClock(Replica replica)
     // The node's clock and the group time at the moment when this replica started leading.
     private (TimeSpan At, long GroupTimeMilliseconds)? _start;
 
-    // When this replica last wrote the time to the log in its current term as leader.
+    // When this replica last wrote the time to the log. Null if it has not since its election or the last merge step.
     private TimeSpan? _advancedAt;
 
     // The last group time that this replica applied, and when it did so. Set only while rows have deadlines. The leader
@@ -101,6 +101,12 @@ internal sealed class GroupClock(Replica replica)
         if (!TryStart()) return false;
         return replica.Now - _advancedAt < TimeSpan.FromMilliseconds(SlackMilliseconds) || Write();
     }
+
+    /// <summary>
+    /// Makes the next <see cref="BringUpToDate"/> write the time. A frozen group ignores the times in its log, so those
+    /// written before a thaw do not count.
+    /// </summary>
+    public void NoteMergeStep() => _advancedAt = null;
 
     /// <summary>Called after each turn to record the latest applied group time.</summary>
     public void NoteApplied()

@@ -88,6 +88,7 @@ internal sealed class RequestServer(
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
         else ProposeChecked(request);
+        if (Operation.KindOf(operation) is >= OperationKind.Freeze and <= OperationKind.Thaw) clock.NoteMergeStep();
         return request.Reply;
     }
 

@@ -57,6 +57,49 @@ public sealed class EarlyExpiryTests
         ExpiryTests.RequireAll(cluster, [lease]);
     }
 
+    /// <summary>A frozen group ignores the times that its leader writes to the log.</summary>
+    [Fact]
+    public void A_row_that_is_written_right_after_a_merge_was_abandoned_does_not_expire_early()
+    {
+        (StoreCluster cluster, KvClient client, Replica leader) = StartWithDeadline();
+        Assert.Equal(MergeStatus.Done, cluster.Run(() => FreezeAsync(leader)).Status);
+        cluster.RunFor(Seconds(3));
+
+        Assert.Equal(MergeStatus.Done, cluster.Run(() => leader.ThawAsync(new MergeId(1))).Status);
+
+        ExpiryTests.RequireAll(cluster, [cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)))]);
+    }
+
+    [Fact]
+    public void A_row_does_not_expire_early_if_it_is_committed_together_with_a_freeze_and_a_thaw()
+    {
+        (StoreCluster cluster, KvClient client, Replica leader) = StartWithDeadline();
+        NodeName node = cluster.Leader();
+        cluster.Network.Filter = (from, _, _) => from != node;
+        Running<MergeAnswer> freeze = cluster.Begin(() => FreezeAsync(leader));
+        cluster.RunFor(Seconds(0.25));
+
+        Running<MergeAnswer> thaw = cluster.Begin(() => leader.ThawAsync(new MergeId(1)));
+        Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
+        cluster.RunFor(Seconds(0.01));
+        Assert.False(freeze.HasEnded);
+        cluster.Network.Filter = null;
+
+        ExpiryTests.RequireAll(cluster, [lease]);
+        Assert.Equal(MergeStatus.Done, thaw.Result.Status);
+    }
+
+    private static (StoreCluster Cluster, KvClient Client, Replica Leader) StartWithDeadline()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions());
+        KvClient client = cluster.CreateClient();
+        cluster.Run(() => client.PutAsync("a", "1", Seconds(600)));
+        return (cluster, client, cluster.ReplicaOn(cluster.Leader()));
+    }
+
+    private static Task<MergeAnswer> FreezeAsync(Replica leader) =>
+        leader.FreezeAsync(new MergeId(1), SplitClusterTests.Second, leader.Descriptor.RangeVersion);
+
     /// <summary>Restarts the leader, and returns once it serves again. No other replica leads meanwhile.</summary>
     private static NodeName RestartAndElectLeader(StoreCluster cluster)
     {
