@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Measures the ordered map alone, on one thread.</summary>
+/// <summary>Measures the ordered map alone and inside a group's state, on one thread.</summary>
 internal static class MapBenchmark
 {
     private const int KeyBytes = 16;
@@ -41,7 +42,16 @@ internal static class MapBenchmark
             {
                 foreach (byte[] key in shuffled) Invariant(random.Remove(key));
             })),
+            ($"apply log entries of {LoneGroup.PutsPerEntry} puts, random", Apply(count, valueBytes, seed)),
         ];
+    }
+
+    private static double Apply(int count, int valueBytes, ulong seed)
+    {
+        var group = new LoneGroup(count, valueBytes);
+        var keys = new LoadKeys(count, seed);
+        byte[][] entries = group.Encode(Enumerable.Range(0, count).Select(put => keys.Choose(client: 0, put).Number));
+        return Time(count, () => group.Apply(entries));
     }
 
     private static double Fill(OrderedMap map, byte[][] keys, byte[] value) => Time(keys.Length, () =>
