@@ -4,7 +4,7 @@ using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>A group's state without Raft and storage, for measuring how fast it applies log entries of puts.</summary>
+/// <summary>A group's state without Raft and storage, for measuring how fast it applies puts and is encoded.</summary>
 internal sealed class LoneGroup
 {
     public const int PutsPerEntry = 64;
@@ -38,6 +38,9 @@ internal sealed class LoneGroup
             batch.Add(_session, ++_sequence, first, Operation.Put(ColumnFamily.Default, LoadKeys.Key(number), _value));
         return batch.ToArray();
     })];
+
+    /// <summary>Encodes the whole state, as for a snapshot, and returns its checksum.</summary>
+    public uint Digest() => _state.Snapshot().Digest();
 
     public void Apply(byte[][] entries)
     {

@@ -42,16 +42,20 @@ internal static class MapBenchmark
             {
                 foreach (byte[] key in shuffled) Invariant(random.Remove(key));
             })),
-            ($"apply log entries of {LoneGroup.PutsPerEntry} puts, random", Apply(count, valueBytes, seed)),
+            .. RunInGroup(count, valueBytes, seed),
         ];
     }
 
-    private static double Apply(int count, int valueBytes, ulong seed)
+    private static (string, double)[] RunInGroup(int count, int valueBytes, ulong seed)
     {
         var group = new LoneGroup(count, valueBytes);
         var keys = new LoadKeys(count, seed);
         byte[][] entries = group.Encode(Enumerable.Range(0, count).Select(put => keys.Choose(client: 0, put).Number));
-        return Time(count, () => group.Apply(entries));
+        return
+        [
+            ($"apply log entries of {LoneGroup.PutsPerEntry} puts, random", Time(count, () => group.Apply(entries))),
+            ("encode a snapshot", Time(count, () => group.Digest())),
+        ];
     }
 
     private static double Fill(OrderedMap map, byte[][] keys, byte[] value) => Time(keys.Length, () =>

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -130,11 +129,11 @@ internal abstract class MapNode(long stamp)
     /// <summary>Prefetches every field that <see cref="Find"/> reads, whatever the object's layout.</summary>
     public void FetchForFind()
     {
-        MapWarmer.Fetch(ref Count, sizeof(int));
-        MapWarmer.Fetch(ref _prefixes[0], Capacity * sizeof(ulong));
-        MapWarmer.Fetch(ref _rests[0], Capacity);
-        MapWarmer.Fetch(ref _head[0], HeadBytes);
-        MapWarmer.Fetch(ref _nextPrefixes, sizeof(ulong));
+        Prefetch.Bytes(ref Count, sizeof(int));
+        Prefetch.Bytes(ref _prefixes[0], Capacity * sizeof(ulong));
+        Prefetch.Bytes(ref _rests[0], Capacity);
+        Prefetch.Bytes(ref _head[0], HeadBytes);
+        Prefetch.Bytes(ref _nextPrefixes, sizeof(ulong));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Unoptimised, every inline array access is a call.
@@ -345,6 +344,7 @@ internal abstract class MapNode(long stamp)
 /// <summary>Holds values. Invariant: only a root leaf is empty.</summary>
 internal sealed class MapLeaf(long stamp) : MapNode(stamp)
 {
+    private const int FetchedKeyBytes = 64;
     private const int FetchedValueBytes = 320;
 
     private ValueArray _values;
@@ -394,11 +394,13 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 
     /// <summary>Prefetches the start of a value. The processor fetches the rest once the start is read.</summary>
-    public void FetchValue(int at) =>
-        MapWarmer.Fetch(ref MemoryMarshal.GetArrayDataReference(Values[at]), FetchedValueBytes);
+    public void FetchValue(int at) => Prefetch.Array(Values[at], FetchedValueBytes);
+
+    /// <summary>Prefetches the start of a key.</summary>
+    public void FetchKey(int at) => Prefetch.Array(Keys[at], FetchedKeyBytes);
 
     /// <summary>Prefetches a row's version.</summary>
-    public void FetchMark(int at) => MapWarmer.Fetch(ref _versions[at], sizeof(ulong));
+    public void FetchMark(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
     public void Insert(int at, byte[] key, byte[] value, RowMark mark)

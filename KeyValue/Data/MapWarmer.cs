@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics.X86;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -16,9 +15,6 @@ internal sealed class MapWarmer
     private readonly Place[] _places = new Place[Capacity];
     private int _count;
     private int _begun;
-
-    /// <summary>Whether the processor can prefetch. If not, the warmer is not used.</summary>
-    public static bool IsUseful => Sse.IsSupported;
 
     /// <summary>Whether an added command is still to be applied.</summary>
     public bool HasNext => _begun < _count;
@@ -54,7 +50,7 @@ internal sealed class MapWarmer
         {
             place.At = place.Hint.Leaf?.Find(source.Slice(place.KeyStart, place.KeyLength)) ?? -1;
             if (place.At < 0) continue;
-            Fetch(ref place.Hint.Leaf!.Values[place.At], Unsafe.SizeOf<object>());
+            Prefetch.Bytes(ref place.Hint.Leaf!.Values[place.At], Unsafe.SizeOf<object>());
             place.Hint.Leaf.FetchMark(place.At);
         }
         foreach (ref Place place in places)
@@ -65,15 +61,6 @@ internal sealed class MapWarmer
 
     /// <summary>Makes the next command the current one.</summary>
     public void BeginNext() => _begun++;
-
-    /// <summary>Prefetches the cache lines of a run of bytes.</summary>
-    public static unsafe void Fetch<T>(ref T first, int bytes)
-    {
-        const int LineBytes = 64;
-        // The garbage collector may move the object meanwhile. That is harmless, as a prefetch is only a hint.
-        byte* at = (byte*)Unsafe.AsPointer(ref first);
-        for (int offset = 0; offset < bytes; offset += LineBytes) Sse.Prefetch0(at + offset);
-    }
 
     private struct Place
     {

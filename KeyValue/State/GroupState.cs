@@ -181,7 +181,7 @@ public sealed partial class GroupState
         int answersStart = answers?.Length ?? 0;
         var commands = new CommandBatchReader(payload);
         CommandBatchReader ahead = commands;
-        bool warms = MapWarmer.IsUseful && commands.Count > 1;
+        bool warms = Prefetch.IsSupported && commands.Count > 1;
         while (commands.MoveNext())
         {
             if (warms) WarmNext(payload, ref ahead);

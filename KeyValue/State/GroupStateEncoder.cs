@@ -85,6 +85,7 @@ public sealed class GroupStateEncoder
             OrderedMapCursor cursor = _snapshot.Families[family].Cursor();
             for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
             {
+                cursor.FetchAhead();
                 WriteRow(cursor.Key, cursor.Value, cursor.Mark);
                 yield return true;
             }
