@@ -5,6 +5,8 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The steps of a merge.</content>
 public static partial class Operation
 {
+    internal static bool IsMergeStep(OperationKind? kind) => kind is >= OperationKind.Freeze and <= OperationKind.Thaw;
+
     /// <summary>Freezes the group as the source of a merge, so that it stops serving reads and writes.</summary>
     /// <param name="rangeVersion">
     /// The range version that the group must have when this is applied; otherwise nothing changes.

@@ -22,7 +22,8 @@ internal sealed class GroupClock(Replica replica)
     /// </summary>
     private static readonly TimeSpan SilentPeriod = TimeSpan.FromMinutes(1);
 
-    // The node's clock and the group time at the moment when this replica started leading.
+    // The node's clock and the group time at the moment when this leader started counting. Invariant: it stays the same
+    // for the rest of the term. If the count stopped, followers could not tell, and their estimates would run ahead.
     private (TimeSpan At, long GroupTimeMilliseconds)? _start;
 
     // When this replica last wrote the time to the log. Null if it has not since its election or the last merge step.
@@ -48,7 +49,11 @@ internal sealed class GroupClock(Replica replica)
     private (TimeSpan At, long GroupTimeMilliseconds)? Applied =>
         _appliedTerm == replica.State.TimeTerm ? _applied : null;
 
-    // Prepared writes count too, because their time to live is already running.
+    /// <summary>Whether any session or row depends on the time.</summary>
+    public bool IsNeeded => HasDeadlines || replica.State.SessionCount > 0;
+
+    // Prepared writes count too, because their time to live is already running. On a follower this can stay true after
+    // the last row with a deadline was deleted.
     public bool HasDeadlines =>
         replica.State.NextDeadlineMilliseconds != long.MaxValue || replica.State.Transactions.PreparedCount > 0;
 
@@ -71,25 +76,22 @@ internal sealed class GroupClock(Replica replica)
     public void Restart() => _start = null;
 
     /// <summary>
-    /// Appends an entry with the present time, if it is due: twenty times per session timeout, and every second while
-    /// rows have deadlines.
+    /// Appends an entry with the present time, if it is due: twenty times per session timeout while there are sessions,
+    /// and every second while rows have deadlines.
     /// </summary>
     public void Advance()
     {
-        GroupState state = replica.State;
-        bool hasDeadlines = HasDeadlines;
-        if (replica.Core.Role != Role.Leader || (!hasDeadlines && (state.SessionCount == 0 || state.IsFrozen)))
-        {
-            // Stop the clock while there are no sessions; otherwise the idle time would count against the next session.
-            // Also stop it in a frozen group. A leader never stops it while rows have deadlines.
-            _start = null;
-            return;
-        }
-        if (!TryStart() || state.IsFrozen) return;
-        var period = TimeSpan.FromMilliseconds(state.Limits.SessionTimeoutMilliseconds / 20.0);
-        if (hasDeadlines && period > DeadlinePeriod) period = DeadlinePeriod;
-        bool isFirst = hasDeadlines && _advancedAt is null;
-        if (isFirst || replica.Now - (_advancedAt ?? _start!.Value.At) >= period) Write();
+        if (replica.Core.Role != Role.Leader) _start = null;
+        else if (IsNeeded) WriteIfDue();
+    }
+
+    /// <summary>
+    /// Called before a proposal. A group that was silent or had no sessions has not logged its time, which must not
+    /// count against the session that the proposal opens or uses.
+    /// </summary>
+    public void CatchUp()
+    {
+        if (replica.Core.Role == Role.Leader && (IsNeeded || _start is not null)) WriteIfDue();
     }
 
     /// <summary>
@@ -104,7 +106,8 @@ internal sealed class GroupClock(Replica replica)
 
     /// <summary>
     /// Makes the next <see cref="BringUpToDate"/> write the time. A frozen group ignores the times in its log, so those
-    /// written before a thaw do not count.
+    /// written before a thaw do not count. And a takeover needs the exact time, because the rows that it brings may
+    /// have used up their slack in the source.
     /// </summary>
     public void NoteMergeStep() => _advancedAt = null;
 
@@ -113,7 +116,6 @@ internal sealed class GroupClock(Replica replica)
     {
         if (!HasDeadlines)
         {
-            // Without deadlines the leader may stop the group's clock, so the estimate is no longer valid.
             _applied = null;
             return;
         }
@@ -121,12 +123,24 @@ internal sealed class GroupClock(Replica replica)
         if (Applied is { } known)
         {
             // A new leader keeps the estimate that it made as a follower. It applied the previous leader's last entries
-            // late, so an estimate based on them would lag.
+            // late, so an estimate based on them would lag. But a very old estimate may have drifted ahead.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
-            if (known.GroupTimeMilliseconds == time || isStarting) return;
+            bool isRecent = time - known.GroupTimeMilliseconds <= 2 * SilentPeriod.TotalMilliseconds;
+            if (known.GroupTimeMilliseconds == time || (isStarting && isRecent)) return;
         }
         _applied = (replica.Now, time);
         _appliedTerm = replica.State.TimeTerm;
+    }
+
+    private void WriteIfDue()
+    {
+        GroupState state = replica.State;
+        if (!TryStart() || state.IsFrozen) return;
+        bool hasDeadlines = HasDeadlines;
+        var period = TimeSpan.FromMilliseconds(state.Limits.SessionTimeoutMilliseconds / 20.0);
+        if (hasDeadlines && period > DeadlinePeriod) period = DeadlinePeriod;
+        bool isFirst = hasDeadlines && _advancedAt is null;
+        if (isFirst || replica.Now - (_advancedAt ?? _start!.Value.At) >= period) Write();
     }
 
     private bool TryStart()

@@ -84,11 +84,13 @@ internal sealed class RequestServer(
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
         // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
-        bool needsTime = State.Level.Number >= FeatureLevel.Versions && (State.SessionCount > 0 || clock.HasDeadlines);
+        // A merge can bring deadlines to a group that has none, whatever that group's level is.
+        bool isMergeStep = Operation.IsMergeStep(Operation.KindOf(operation));
+        bool needsTime = isMergeStep || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
         else ProposeChecked(request);
-        if (Operation.KindOf(operation) is >= OperationKind.Freeze and <= OperationKind.Thaw) clock.NoteMergeStep();
+        if (isMergeStep) clock.NoteMergeStep();
         return request.Reply;
     }
 
@@ -153,8 +155,7 @@ internal sealed class RequestServer(
 
     private void ProposeChecked(RequestInput request)
     {
-        // First account for the time that passed while the group was silent.
-        if (Core.IsSilent) clock.Advance();
+        if (Core.IsSilent || State.SessionCount == 0) clock.CatchUp();
         switch (Core.Propose(request.Request.Batch, replica.Now, out EntryId entry))
         {
             case ProposeOutcome.Appended:

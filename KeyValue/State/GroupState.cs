@@ -190,8 +190,7 @@ public sealed partial class GroupState
             OperationKind? alone = commands is { Count: 1, Session.IsNone: true }
                 ? Operation.KindOf(commands.Operation)
                 : null;
-            if (alone is >= OperationKind.Freeze and <= OperationKind.Thaw)
-                return ApplyMerge(commands.Operation, answers);
+            if (Operation.IsMergeStep(alone)) return ApplyMerge(commands.Operation, answers);
             if (alone == OperationKind.Note) return ApplyNote(commands.Operation, answers);
             if (IsFrozen) AnswerFrozen(in commands, answers, answersStart);
             else if (alone == OperationKind.Split) return new EntryEffects(1, ApplySplit(commands.Operation, answers));

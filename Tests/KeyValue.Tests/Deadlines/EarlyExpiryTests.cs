@@ -89,6 +89,42 @@ public sealed class EarlyExpiryTests
         Assert.Equal(MergeStatus.Done, thaw.Result.Status);
     }
 
+    /// <summary>
+    /// Only the leader notices that the last deadline is gone. Its followers go on estimating its time while the group
+    /// is idle, and one of them then resumes from that estimate.
+    /// </summary>
+    /// <param name="drift">How much faster the followers' clocks run.</param>
+    [Theory]
+    [InlineData(30, 0)]
+    [InlineData(1000, 0.001)]
+    public void A_row_that_is_written_after_idle_time_does_not_expire_early_under_the_next_leader(
+        int idleSeconds, double drift)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Limits = new StoreLimits { SessionTimeoutMilliseconds = 20_000 },
+            Replica = new ReplicaOptions { SilenceAfter = Seconds(60) },
+        });
+        KvClient earlier = cluster.CreateClient(), client = cluster.CreateClient();
+        cluster.Run(() => earlier.PutAsync("a", "1", Seconds(2)));
+        cluster.Run(() => earlier.DeleteAsync("a"));
+        NodeName leader = cluster.Leader();
+        NodeName[] followers = [.. cluster.Nodes.Keys.Where(node => node != leader)];
+        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1 + drift;
+        cluster.RunFor(Seconds(idleSeconds));
+        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1;
+        Assert.Equal(0, cluster.ReplicaOn(leader).State.SessionCount);
+
+        // The followers receive a session, the time and the row, but apply them only under the next leader.
+        cluster.Run(() => client.PutAsync("b", "1"));
+        cluster.Network.Filter = (_, to, _) => to != leader;
+        Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
+        cluster.RunFor(Seconds(0.3));
+        cluster.CrashNode(leader);
+
+        ExpiryTests.RequireAll(cluster, [lease]);
+    }
+
     private static (StoreCluster Cluster, KvClient Client, Replica Leader) StartWithDeadline()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions());

@@ -108,6 +108,33 @@ public class SilentGroupTests
         cluster.RunUntil(() => AreAsleep(cluster, cluster.Names), Seconds(20), "all are asleep again");
     }
 
+    /// <param name="silenceAfterSeconds">With the larger value the group stays awake.</param>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(600)]
+    public void The_time_without_sessions_does_not_count_against_the_next_session(int silenceAfterSeconds)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Limits = new StoreLimits { SessionTimeoutMilliseconds = 20_000 },
+            Replica = new ReplicaOptions { SilenceAfter = Seconds(silenceAfterSeconds) },
+        });
+        cluster.Run(() => cluster.CreateClient().PutAsync("a", "1"));
+        for (int round = 0; round < 2; round++)
+        {
+            cluster.RunFor(Seconds(30));
+            cluster.Run(() => cluster.CreateClient().GetAsync(Bytes.Of("a"))); // Wakes the group.
+            cluster.RunFor(Seconds(0.1));
+        }
+        Assert.Equal(0, cluster.ReplicaOn(cluster.Leader()).State.SessionCount);
+        cluster.RunFor(Seconds(30));
+
+        cluster.Run(() => cluster.CreateClient().PutAsync("a", "2"));
+        cluster.RunFor(Seconds(5));
+
+        Assert.Equal(1, cluster.ReplicaOn(cluster.Leader()).State.SessionCount);
+    }
+
     [Fact]
     public void A_session_that_timed_out_while_its_group_was_silent_expires_when_the_group_wakes()
     {
