@@ -59,7 +59,7 @@ internal sealed class StartProfile : IDisposable
     internal static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> file) =>
         file.Length > sizeof(uint) && file.EndsWith(Checksum(file[..^sizeof(uint)])) ? file[..^sizeof(uint)] : [];
 
-    /// <summary>CRC-32C. The core has it too, but this project uses no other, and runs before any is loaded.</summary>
+    /// <summary>CRC-32C. The core has it too, but this project references no other project.</summary>
     internal static byte[] Checksum(ReadOnlySpan<byte> recording)
     {
         uint sum = uint.MaxValue;

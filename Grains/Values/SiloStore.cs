@@ -8,12 +8,12 @@ namespace Orleans.Raft.Grains;
 /// <summary>Runs clients' requests on the store.</summary>
 internal sealed class SiloStore : IAsyncDisposable
 {
-    private readonly RequestJoiner _combiner;
+    private readonly RequestJoiner _joiner;
 
     public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime)
     {
         var connection = new SiloConnection(nodes, routes, grains);
-        _combiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
+        _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
         Bundles = new BundleServer(ExecuteAsync, node => nodes.Find(node) is not null, TimeProvider.System);
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
         Client = new KvClient(connection, TimeProvider.System, TaskScheduler.Default, nodes.Options.Client,
@@ -30,7 +30,7 @@ internal sealed class SiloStore : IAsyncDisposable
 
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
-        RequestMetrics.AreOn ? MeasureAsync(group, request) : _combiner.ExecuteAsync(group, request);
+        RequestMetrics.AreOn ? MeasureAsync(group, request) : _joiner.ExecuteAsync(group, request);
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
@@ -39,7 +39,7 @@ internal sealed class SiloStore : IAsyncDisposable
         RequestMeasurement measured = RequestMetrics.Begin("Execute");
         try
         {
-            GroupReply reply = await _combiner.ExecuteAsync(group, request);
+            GroupReply reply = await _joiner.ExecuteAsync(group, request);
             measured.End(reply.Status.ToString());
             return reply;
         }

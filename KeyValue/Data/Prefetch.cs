@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Asks the processor to load memory into its cache, without waiting for it. The garbage collector may move an object
-/// meanwhile, and an address may lie behind the object's end. Both are harmless, because a prefetch never faults.
+/// meanwhile, and an address may lie past the object's end. Both are harmless, because a prefetch never faults.
 /// </summary>
 internal static unsafe class Prefetch
 {

@@ -82,8 +82,8 @@ public sealed partial class RaftNode
     public long RefusedMessages { get; private set; }
 
     /// <summary>
-    /// The time at which this follower starts an election unless it hears from its leader. Null if this replica is no
-    /// follower or has no leader.
+    /// The time at which this follower starts an election unless it hears from its leader. Null if this replica is
+    /// not a follower or has no leader.
     /// </summary>
     public TimeSpan? FollowsUntil => Role == Role.Follower && !Leader.IsNone ? _election.Deadline : null;
 

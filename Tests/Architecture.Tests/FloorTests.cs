@@ -1,9 +1,9 @@
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Checks the order of folders, called floors. A file may use only its own floor and lower ones.</summary>
+/// <summary>Checks the order of folders. A file may use only its own folder and lower ones.</summary>
 public sealed class FloorTests
 {
-    /// <summary>The store's folders, the lowest first.</summary>
+    /// <summary>The store's folders, the lowest first. Each line is one floor.</summary>
     private static readonly string[] Store =
     [
         "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its types.
@@ -19,23 +19,12 @@ public sealed class FloorTests
     public void No_two_folders_of_a_project_use_each_other(string project)
     {
         FolderUses uses = FolderUses.Of(project);
-        string[] folders = [.. uses.Folders];
-        // Every use in a cycle is listed. Pairs of folders with the fewest uses come first, because those uses are the
-        // ones to remove.
-        string[] found =
-        [
-            .. from user in folders
-               from used in folders
-               let what = uses.Between(user, used)
-               where what.Count > 0 && uses.Reaches(used, user)
-               orderby what.Count
-               select $"{user} and {used} use each other: {string.Join(", ", what)}",
-        ];
+        string[] found = [.. UsesInCycles(uses), .. UsesInCycles(uses.OfTopFolders())];
         Assert.True(found.Length == 0, string.Join(Environment.NewLine, found.Take(10)));
     }
 
     [Fact]
-    public void A_file_of_the_store_uses_no_folder_of_a_higher_layer()
+    public void A_file_of_the_store_uses_no_higher_folder()
     {
         FolderUses uses = FolderUses.Of("KeyValue");
         Assert.Equal(Store.Order(), uses.Folders);
@@ -48,4 +37,13 @@ public sealed class FloorTests
         }
         Assert.True(found.Count == 0, string.Join(Environment.NewLine, found));
     }
+
+    /// <summary>Pairs of folders with the fewest uses come first, because those uses are the ones to remove.</summary>
+    private static IEnumerable<string> UsesInCycles(FolderUses uses) =>
+        from user in uses.Folders
+        from used in uses.Folders
+        let what = uses.Between(user, used)
+        where what.Count > 0 && uses.Reaches(used, user)
+        orderby what.Count
+        select $"{user} and {used} use each other: {string.Join(", ", what)}";
 }

@@ -22,6 +22,10 @@ internal sealed class FolderUses
 
     private readonly Dictionary<(string User, string Used), SortedSet<string>> _uses = [];
 
+    private FolderUses()
+    {
+    }
+
     private FolderUses(string project)
     {
         SyntaxTree[] trees = [.. Repository.Sources(project).Order(StringComparer.Ordinal)
@@ -55,6 +59,19 @@ internal sealed class FolderUses
 
     public IEnumerable<string> Folders => _uses.Keys.SelectMany(pair => new[] { pair.User, pair.Used }).Distinct().Order();
 
+    /// <summary>The same uses, with every nested folder counted as part of its top folder.</summary>
+    public FolderUses OfTopFolders()
+    {
+        var top = new FolderUses();
+        foreach (((string user, string used), SortedSet<string> found) in _uses)
+        {
+            foreach (string what in found) top.Add(TopOf(user), TopOf(used), what);
+        }
+        return top;
+
+        static string TopOf(string folder) => folder.Split(Path.DirectorySeparatorChar)[0];
+    }
+
     /// <summary>The uses that one folder's files make of another folder's types; empty if there are none.</summary>
     public IReadOnlyCollection<string> Between(string user, string used) =>
         _uses.TryGetValue((user, used), out SortedSet<string>? found) ? found : [];
@@ -87,5 +104,5 @@ internal sealed class FolderUses
     private static string FolderOf(string project, string file) =>
         Path.GetDirectoryName(Path.GetRelativePath(Repository.PathOf(project), file)) is { Length: > 0 } folder
             ? folder
-            : project;
+            : Path.GetFileName(project);
 }
