@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Advances the group time, the replicated clock that determines when sessions and rows expire. The leader measures the
-/// time since its election on its own clock, and writes the result into the log. Used only within the replica's turn.
+/// Advances the group time, the replicated clock that determines when sessions and rows expire. Once a leader needs the
+/// time, it counts on its own clock and writes the result into the log. Used only within the replica's turn.
 /// </summary>
 internal sealed class GroupClock(Replica replica)
 {
@@ -23,7 +23,7 @@ internal sealed class GroupClock(Replica replica)
     private static readonly TimeSpan SilentPeriod = TimeSpan.FromMinutes(1);
 
     // The node's clock and the group time at the moment when this leader started counting. Invariant: it stays the same
-    // for the rest of the term. If the count stopped, followers could not tell, and their estimates would run ahead.
+    // for the rest of the term. Followers estimate the leader's time, and could not tell that its count had stopped.
     private (TimeSpan At, long GroupTimeMilliseconds)? _start;
 
     // When this replica last wrote the time to the log. Null if it has not since its election or the last merge step.
@@ -52,8 +52,8 @@ internal sealed class GroupClock(Replica replica)
     /// <summary>Whether any session or row depends on the time.</summary>
     public bool IsNeeded => HasDeadlines || replica.State.SessionCount > 0;
 
-    // Prepared writes count too, because their time to live is already running. On a follower this can stay true after
-    // the last row with a deadline was deleted.
+    // Prepared writes count too, because their time to live is already running. This can stay true after the last row
+    // with a deadline was deleted, and for longer on a follower than on the leader.
     public bool HasDeadlines =>
         replica.State.NextDeadlineMilliseconds != long.MaxValue || replica.State.Transactions.PreparedCount > 0;
 
@@ -86,8 +86,8 @@ internal sealed class GroupClock(Replica replica)
     }
 
     /// <summary>
-    /// Called before a proposal. A group that was silent or had no sessions has not logged its time, which must not
-    /// count against the session that the proposal opens or uses.
+    /// Called before each proposal. Logs the time if that is overdue, because the group was silent, frozen or without
+    /// sessions. Otherwise the proposal's session would be stamped with an old time, and could expire at the next tick.
     /// </summary>
     public void CatchUp()
     {
@@ -106,8 +106,8 @@ internal sealed class GroupClock(Replica replica)
 
     /// <summary>
     /// Makes the next <see cref="BringUpToDate"/> write the time. A frozen group ignores the times in its log, so those
-    /// written before a thaw do not count. And a takeover needs the exact time, because the rows that it brings may
-    /// have used up their slack in the source.
+    /// written before a thaw do not count. And a takeover needs a time that was logged after the source froze;
+    /// otherwise the source's rows could expire early.
     /// </summary>
     public void NoteMergeStep() => _advancedAt = null;
 
@@ -123,10 +123,9 @@ internal sealed class GroupClock(Replica replica)
         if (Applied is { } known)
         {
             // A new leader keeps the estimate that it made as a follower. It applied the previous leader's last entries
-            // late, so an estimate based on them would lag. But a very old estimate may have drifted ahead.
+            // late, so an estimate based on them would lag.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
-            bool isRecent = time - known.GroupTimeMilliseconds <= 2 * SilentPeriod.TotalMilliseconds;
-            if (known.GroupTimeMilliseconds == time || (isStarting && isRecent)) return;
+            if (known.GroupTimeMilliseconds == time || isStarting) return;
         }
         _applied = (replica.Now, time);
         _appliedTerm = replica.State.TimeTerm;

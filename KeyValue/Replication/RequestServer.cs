@@ -84,7 +84,7 @@ internal sealed class RequestServer(
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
         // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
-        // A merge can bring deadlines to a group that has none, whatever that group's level is.
+        // A takeover can bring a group its first deadlines, together with the level that allows them.
         bool isMergeStep = Operation.IsMergeStep(Operation.KindOf(operation));
         bool needsTime = isMergeStep || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
@@ -155,7 +155,7 @@ internal sealed class RequestServer(
 
     private void ProposeChecked(RequestInput request)
     {
-        if (Core.IsSilent || State.SessionCount == 0) clock.CatchUp();
+        clock.CatchUp();
         switch (Core.Propose(request.Request.Batch, replica.Now, out EntryId entry))
         {
             case ProposeOutcome.Appended:

@@ -46,7 +46,7 @@ public sealed partial class GroupState
     /// <summary>The entry applied last.</summary>
     public EntryId LastApplied { get; private set; }
 
-    /// <summary>The replicated clock that determines when sessions expire. Only logged commands advance it.</summary>
+    /// <summary>The replicated clock by which sessions and rows expire. Only logged commands advance it.</summary>
     public long GroupTimeMilliseconds => _time.LoggedMilliseconds;
 
     internal FaultPoints Faults { get; init; }

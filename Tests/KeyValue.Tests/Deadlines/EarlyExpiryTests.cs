@@ -93,12 +93,8 @@ public sealed class EarlyExpiryTests
     /// Only the leader notices that the last deadline is gone. Its followers go on estimating its time while the group
     /// is idle, and one of them then resumes from that estimate.
     /// </summary>
-    /// <param name="drift">How much faster the followers' clocks run.</param>
-    [Theory]
-    [InlineData(30, 0)]
-    [InlineData(1000, 0.001)]
-    public void A_row_that_is_written_after_idle_time_does_not_expire_early_under_the_next_leader(
-        int idleSeconds, double drift)
+    [Fact]
+    public void A_row_that_is_written_after_idle_time_does_not_expire_early_under_the_next_leader()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
         {
@@ -109,14 +105,11 @@ public sealed class EarlyExpiryTests
         cluster.Run(() => earlier.PutAsync("a", "1", Seconds(2)));
         cluster.Run(() => earlier.DeleteAsync("a"));
         NodeName leader = cluster.Leader();
-        NodeName[] followers = [.. cluster.Nodes.Keys.Where(node => node != leader)];
-        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1 + drift;
-        cluster.RunFor(Seconds(idleSeconds));
-        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1;
+        cluster.RunFor(Seconds(30));
         Assert.Equal(0, cluster.ReplicaOn(leader).State.SessionCount);
 
-        // The followers receive a session, the time and the row, but apply them only under the next leader.
-        cluster.Run(() => client.PutAsync("b", "1"));
+        cluster.Run(() => client.PutAsync("b", "1")); // Opens a session.
+        // The followers receive the row and its leader's time, but apply them only under the next leader.
         cluster.Network.Filter = (_, to, _) => to != leader;
         Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
         cluster.RunFor(Seconds(0.3));

@@ -136,6 +136,27 @@ public class SilentGroupTests
     }
 
     [Fact]
+    public void A_session_that_is_opened_right_after_a_read_woke_its_group_does_not_expire_at_once()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Limits = new StoreLimits { SessionTimeoutMilliseconds = 10_000 },
+        });
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        KvClient reader = cluster.CreateClient();
+        cluster.Run(() => reader.PutAsync("k", "1"));
+        cluster.RunUntil(() => AreAsleep(cluster, cluster.Names), Seconds(20), "all are asleep");
+        cluster.RunFor(Seconds(12));
+
+        cluster.Begin(() => reader.GetAsync(Bytes.Of("k")));
+        cluster.RunUntil(() => !leader.IsAsleep, Seconds(1), "the read has woken the leader");
+        SessionId session = cluster.OpenSession(leader, 10_000);
+        cluster.RunFor(Seconds(1));
+
+        Assert.Equal(AnswerStatus.Ok, cluster.Execute(leader, PutOf(session, 1, "k", "2")).Only().Status);
+    }
+
+    [Fact]
     public void A_session_that_timed_out_while_its_group_was_silent_expires_when_the_group_wakes()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
