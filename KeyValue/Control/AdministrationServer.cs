@@ -154,7 +154,12 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         if (!registry.Nodes.TryGetValue(request.Node, out NodeEntry? node)) return NoSuch(request.Node);
         if (node.Row.Intent != NodeIntent.Removed)
         {
-            if (registry.Reports(request.Node, now))
+            bool reports = registry.Reports(request.Node, now);
+            // A repeat can arrive after the node has returned with a new disk. It may remove the node again only if the
+            // node has reported since its return and has then fallen silent.
+            if (request.IsRepeat && node.ReturnedAt is { } returned && (reports || node.HeardAt == returned))
+                return Done($"{request.Node} is back with a new disk");
+            if (reports)
                 return Refused($"{request.Node} is up with its disk. Only a node that lost its disk is replaced; use "
                     + $"'node remove {request.Node}' for one that works.");
             if (LostMajority(request.Node) is { } lost) return lost;

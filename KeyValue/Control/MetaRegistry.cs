@@ -72,7 +72,7 @@ internal sealed partial class MetaRegistry
     public void SetNode(NodeRow row, TimeSpan now)
     {
         if (!_nodes.TryGetValue(row.Name, out NodeEntry? entry)) _nodes[row.Name] = entry = new NodeEntry(row, now);
-        if (entry.Row.Store != row.Store) entry.HeardAt = now;
+        if (entry.Row.Store != row.Store) entry.ReturnedAt = entry.HeardAt = now;
         entry.Row = row;
         Durable.Stage(++Revision, row);
         _unwritten.Add(MetaRows.Put(row));

@@ -11,6 +11,9 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
     /// </summary>
     public TimeSpan HeardAt { get; set; } = now;
 
+    /// <summary>When the current controller admitted the node with a new disk; null if it has not.</summary>
+    public TimeSpan? ReturnedAt { get; set; }
+
     /// <summary>Whether the node has reported to the current controller.</summary>
     public bool HasReported { get; set; }
 

@@ -324,6 +324,37 @@ public sealed class AdministrationServerTests
         Assert.NotNull(KeySpace.Middle([0xff], []));
     }
 
+    [Fact]
+    public void A_repeated_replacement_is_done_once_the_node_is_back_and_does_not_remove_it_again()
+    {
+        Begin(nodes: 4);
+        var repeat = new ReplaceNodeRequest(Node(4)) { IsRepeat = true };
+        Require(Refused, "node-4 is up with its disk", repeat);
+        Wait(1, 2, 3);
+        Require(Done, "free for a new disk", repeat);
+        var disk = new StoreId(new Guid(9, 1, 1, new byte[8]));
+        _registry.SetNode(new NodeRow(Node(4), disk, "", NodeIntent.Member), _now);
+
+        // The repeat arrives while the new node has not reported yet, and again after it has.
+        Wait(1, 2, 3);
+        Require(Done, "node-4 is back with a new disk", repeat);
+        Wait(1, 2, 3, 4);
+        Require(Done, "node-4 is back with a new disk", repeat);
+        Require(Refused, "node-4 is up with its disk", repeat with { IsRepeat = false });
+        Assert.Equal(NodeIntent.Member, _registry.Nodes[Node(4)].Row.Intent);
+
+        // The new disk is lost too, and the first request for that never arrives.
+        Wait(1, 2, 3);
+        Require(Done, "free for a new disk", repeat);
+        Assert.Equal(NodeIntent.Removed, _registry.Nodes[Node(4)].Row.Intent);
+
+        void Wait(params int[] reporting)
+        {
+            _now += Options.SuspectAfter;
+            Heard(reporting);
+        }
+    }
+
     private void Begin(int nodes)
     {
         _registry = new MetaRegistry(new Term(1), new MetaState(), Options, default);
