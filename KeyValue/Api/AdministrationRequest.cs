@@ -62,7 +62,7 @@ public sealed record RemoveNodeRequest(NodeName Node) : AdministrationRequest;
 
 /// <summary>
 /// Declares that a node has lost its disk. Its replicas are replaced elsewhere, and a node with a new disk may then use
-/// its name.
+/// its name. A repeat counts as done if the controller has just admitted that node.
 /// </summary>
 public sealed record ReplaceNodeRequest(NodeName Node) : AdministrationRequest;
 

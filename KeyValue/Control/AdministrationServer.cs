@@ -11,6 +11,9 @@ namespace Orleans.Raft.KeyValue;
 internal sealed partial class AdministrationServer(MetaRegistry registry, PlacementOptions options, TimeSpan now,
     Dictionary<GroupId, byte[]?> splits, Dictionary<GroupId, NodeName> transfers, IReadOnlyList<string> recent)
 {
+    /// <summary>How long after a node's return a repeated replacement is taken to mean its earlier disk.</summary>
+    private static readonly TimeSpan LatestRepeat = TimeSpan.FromSeconds(15);
+
     private readonly ClusterModel _model = registry.Model(now);
 
     public AdministrationAnswer Serve(AdministrationRequest request) => request switch
@@ -155,9 +158,8 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         if (node.Row.Intent != NodeIntent.Removed)
         {
             bool reports = registry.Reports(request.Node, now);
-            // A repeat can arrive after the node has returned with a new disk. It may remove the node again only if the
-            // node has reported since its return and has then fallen silent.
-            if (request.IsRepeat && node.ReturnedAt is { } returned && (reports || node.HeardAt == returned))
+            // A repeat can arrive just after the node has returned with a new disk, and must not remove that disk.
+            if (request.IsRepeat && now - node.ReturnedAt < LatestRepeat && (reports || node.IsSilentSinceReturn))
                 return Done($"{request.Node} is back with a new disk");
             if (reports)
                 return Refused($"{request.Node} is up with its disk. Only a node that lost its disk is replaced; use "

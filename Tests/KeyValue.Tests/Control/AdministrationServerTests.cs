@@ -355,6 +355,18 @@ public sealed class AdministrationServerTests
         }
     }
 
+    [Fact]
+    public void A_repeated_replacement_removes_a_node_that_returned_long_ago_and_never_reported()
+    {
+        Begin(nodes: 4);
+        _registry.SetNode(_registry.Nodes[Node(4)].Row with { Store = new StoreId(Guid.AllBitsSet) }, _now);
+        _now += TimeSpan.FromMinutes(1);
+        Heard(1, 2, 3);
+
+        Require(Done, "free for a new disk", new ReplaceNodeRequest(Node(4)) { IsRepeat = true });
+        Assert.Equal(NodeIntent.Removed, _registry.Nodes[Node(4)].Row.Intent);
+    }
+
     private void Begin(int nodes)
     {
         _registry = new MetaRegistry(new Term(1), new MetaState(), Options, default);
