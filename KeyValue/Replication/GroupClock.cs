@@ -23,14 +23,14 @@ internal sealed class GroupClock(Replica replica)
     private static readonly TimeSpan SilentPeriod = TimeSpan.FromMinutes(1);
 
     // The node's clock and the group time at the moment when this leader started counting. Invariant: it stays the same
-    // for the rest of the term. Followers estimate the leader's time, and could not tell that its count had stopped.
+    // for the rest of the term. The count must not stop, because followers go on estimating it.
     private (TimeSpan At, long GroupTimeMilliseconds)? _start;
 
     // When this replica last wrote the time to the log. Null if it has not since its election or the last merge step.
     private TimeSpan? _advancedAt;
 
     // The last group time that this replica applied, and when it did so. Set only while rows have deadlines. The leader
-    // had already reached that time, so an estimate based on it never runs ahead of the leader.
+    // had already reached that time, so an estimate based on it runs ahead of the leader only by clock drift.
     private (TimeSpan At, long GroupTimeMilliseconds)? _applied;
 
     // The term of the leader that wrote the time in _applied. A later leader may resume from an earlier time if it was
@@ -125,7 +125,10 @@ internal sealed class GroupClock(Replica replica)
             // A new leader keeps the estimate that it made as a follower. It applied the previous leader's last entries
             // late, so an estimate based on them would lag.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
-            if (known.GroupTimeMilliseconds == time || isStarting) return;
+            // With deadlines, the time is logged once per silent period. After a much longer gap, the estimate dates
+            // from before the present deadlines, and this node's clock may have drifted ahead since.
+            bool isAfterGap = time - known.GroupTimeMilliseconds > 2 * SilentPeriod.TotalMilliseconds;
+            if (known.GroupTimeMilliseconds == time || (isStarting && !isAfterGap)) return;
         }
         _applied = (replica.Now, time);
         _appliedTerm = replica.State.TimeTerm;

@@ -84,7 +84,7 @@ internal sealed class RequestServer(
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
         // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
-        // A takeover can bring a group its first deadlines, together with the level that allows them.
+        // A merge step needs the time at any level, because a takeover can bring the group's first deadlines.
         bool isMergeStep = Operation.IsMergeStep(Operation.KindOf(operation));
         bool needsTime = isMergeStep || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())

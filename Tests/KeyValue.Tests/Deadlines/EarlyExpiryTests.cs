@@ -48,13 +48,7 @@ public sealed class EarlyExpiryTests
         cluster.RunFor(Seconds(100));
         NodeName restarted = RestartAndElectLeader(cluster);
 
-        // The followers receive the row and its leader's time, but apply them only under the next leader.
-        cluster.Network.Filter = (_, to, _) => to != restarted;
-        Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
-        cluster.RunFor(Seconds(0.3));
-        cluster.CrashNode(restarted);
-
-        ExpiryTests.RequireAll(cluster, [lease]);
+        RequireLeaseOutlives(restarted, cluster, client);
     }
 
     /// <summary>A frozen group ignores the times that its leader writes to the log.</summary>
@@ -91,7 +85,7 @@ public sealed class EarlyExpiryTests
 
     /// <summary>
     /// Only the leader notices that the last deadline is gone. Its followers go on estimating its time while the group
-    /// is idle, and one of them then resumes from that estimate.
+    /// is idle, so it must not stop counting.
     /// </summary>
     [Fact]
     public void A_row_that_is_written_after_idle_time_does_not_expire_early_under_the_next_leader()
@@ -109,7 +103,33 @@ public sealed class EarlyExpiryTests
         Assert.Equal(0, cluster.ReplicaOn(leader).State.SessionCount);
 
         cluster.Run(() => client.PutAsync("b", "1")); // Opens a session.
-        // The followers receive the row and its leader's time, but apply them only under the next leader.
+        RequireLeaseOutlives(leader, cluster, client);
+    }
+
+    [Fact]
+    public void A_new_leader_does_not_resume_from_an_estimate_that_has_drifted_for_minutes()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions());
+        KvClient client = cluster.CreateClient();
+        cluster.Run(() => client.PutAsync("a", "1", Seconds(2)));
+        cluster.Run(() => client.DeleteAsync("a"));
+        NodeName leader = cluster.Leader();
+        NodeName[] followers = [.. cluster.Nodes.Keys.Where(node => node != leader)];
+
+        // The group is silent and logs no time. The client's session survives.
+        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1.004;
+        cluster.RunFor(Seconds(135));
+        foreach (NodeName follower in followers) cluster.ClockOf(follower).Rate = 1;
+
+        RequireLeaseOutlives(leader, cluster, client);
+    }
+
+    /// <summary>
+    /// Writes a row and crashes the leader. The followers receive the row and the leader's time, but apply them only
+    /// under the next leader.
+    /// </summary>
+    private static void RequireLeaseOutlives(NodeName leader, StoreCluster cluster, KvClient client)
+    {
         cluster.Network.Filter = (_, to, _) => to != leader;
         Running<bool> lease = cluster.Begin(() => Lease.FollowAsync(cluster, client, "z", Seconds(10)));
         cluster.RunFor(Seconds(0.3));
