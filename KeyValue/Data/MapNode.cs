@@ -126,14 +126,15 @@ internal abstract class MapNode(long stamp)
         return IsCachedAlike(low, key, prefix) ? BoundAmongEqualPrefixes(key, prefix, low, afterEqual) : low;
     }
 
-    /// <summary>Prefetches every field that <see cref="Find"/> reads, whatever the object's layout.</summary>
-    public void FetchForFind()
+    /// <summary>
+    /// Prefetches the fields that <see cref="Find"/> and <see cref="Bound"/> read. This is not an instance method,
+    /// because the null check of such a call would wait for the node to be loaded.
+    /// </summary>
+    public static void FetchForSearch(MapNode node)
     {
-        Prefetch.Bytes(ref Count, sizeof(int));
-        Prefetch.Bytes(ref _prefixes[0], Capacity * sizeof(ulong));
-        Prefetch.Bytes(ref _rests[0], Capacity);
-        Prefetch.Bytes(ref _head[0], HeadBytes);
-        Prefetch.Bytes(ref _nextPrefixes, sizeof(ulong));
+        Prefetch.Part(node, 0, Offsets.Prefixes + (Capacity * sizeof(ulong)));
+        Prefetch.Part(node, Offsets.Rests, Capacity);
+        Prefetch.Part(node, Offsets.Head, HeadBytes);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Unoptimised, every inline array access is a call.
@@ -316,6 +317,16 @@ internal abstract class MapNode(long stamp)
         return prefix;
     }
 
+    /// <summary>Where a node's arrays begin. The runtime puts the small fields before them.</summary>
+    private static class Offsets
+    {
+        private static readonly MapLeaf Sample = new(0);
+
+        public static readonly int Prefixes = Prefetch.OffsetOf(Sample, ref Sample._prefixes);
+        public static readonly int Rests = Prefetch.OffsetOf(Sample, ref Sample._rests);
+        public static readonly int Head = Prefetch.OffsetOf(Sample, ref Sample._head);
+    }
+
     [InlineArray(Capacity)]
     private struct PrefixArray
     {
@@ -394,10 +405,10 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 
     /// <summary>Prefetches the start of a value. The processor fetches the rest once the start is read.</summary>
-    public void FetchValue(int at) => Prefetch.Array(Values[at], FetchedValueBytes);
+    public void FetchValue(int at) => Prefetch.Part(Values[at], 0, FetchedValueBytes);
 
     /// <summary>Prefetches the start of a key.</summary>
-    public void FetchKey(int at) => Prefetch.Array(Keys[at], FetchedKeyBytes);
+    public void FetchKey(int at) => Prefetch.Part(Keys[at], 0, FetchedKeyBytes);
 
     /// <summary>Prefetches a row's version.</summary>
     public void FetchMark(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));

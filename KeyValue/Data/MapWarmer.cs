@@ -12,6 +12,8 @@ internal sealed class MapWarmer
     /// <summary>With many more commands, the first rows would leave the cache before they are used.</summary>
     public const int Capacity = 64;
 
+    private const int FetchedEntryBytes = 32 << 10;
+
     private readonly Place[] _places = new Place[Capacity];
     private int _count;
     private int _begun;
@@ -22,6 +24,12 @@ internal sealed class MapWarmer
     /// <summary>The leaf for the current command's first key; empty if it is unknown.</summary>
     public LeafHint Hint => _begun == 0 ? default : _places[_begun - 1].Hint;
 
+    /// <summary>
+    /// Prefetches the start of an entry. It has usually left the cache while it waited for its commit.
+    /// </summary>
+    public static void FetchEntry(ReadOnlySpan<byte> payload) =>
+        Prefetch.Bytes(payload[..Math.Min(payload.Length, FetchedEntryBytes)]);
+
     /// <summary>Forgets all commands.</summary>
     public void Clear()
     {
@@ -29,41 +37,68 @@ internal sealed class MapWarmer
         (_count, _begun) = (0, 0);
     }
 
-    /// <summary>Adds a command, and prefetches the leaf that its first key belongs in.</summary>
-    /// <param name="source">Holds the key; the same for all keys until <see cref="FetchValues"/>.</param>
+    /// <summary>Adds a command by its first key.</summary>
+    /// <param name="source">Holds the key; the same for all keys until <see cref="FetchRows"/>.</param>
     public void Add(OrderedMap map, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key)
     {
-        LeafHint hint = map.HintOf(key);
-        hint.Leaf!.FetchForFind();
         source.Overlaps(key, out int start);
-        _places[_count++] = new Place { Hint = hint, KeyStart = start, KeyLength = key.Length };
+        _places[_count++] = new Place { Map = map, Next = map.Root, KeyStart = start, KeyLength = key.Length };
     }
 
     /// <summary>Adds a command that has no key.</summary>
     public void AddKeyless() => _count++;
 
-    /// <summary>Prefetches the values of all added keys.</summary>
-    public void FetchValues(ReadOnlySpan<byte> source)
+    /// <summary>Finds the leaves of all added keys, and prefetches their rows.</summary>
+    public void FetchRows(ReadOnlySpan<byte> source)
     {
         Span<Place> places = _places.AsSpan(0, _count);
-        foreach (ref Place place in places)
+        while (Descend(places, source))
         {
-            place.At = place.Hint.Leaf?.Find(source.Slice(place.KeyStart, place.KeyLength)) ?? -1;
-            if (place.At < 0) continue;
-            Prefetch.Bytes(ref place.Hint.Leaf!.Values[place.At], Unsafe.SizeOf<object>());
-            place.Hint.Leaf.FetchMark(place.At);
         }
         foreach (ref Place place in places)
         {
-            if (place.At >= 0) place.Hint.Leaf!.FetchValue(place.At);
+            if (place.Hint.Leaf is { } leaf && place.At >= 0) leaf.FetchValue(place.At);
         }
     }
 
     /// <summary>Makes the next command the current one.</summary>
     public void BeginNext() => _begun++;
 
+    /// <summary>
+    /// Takes every key down one level of its tree. A node is prefetched in one call and first read in the next, so the
+    /// nodes of all keys are loaded at the same time. Returns false once all keys have been searched in their leaves.
+    /// </summary>
+    private static bool Descend(Span<Place> places, ReadOnlySpan<byte> source)
+    {
+        bool goesOn = false;
+        foreach (ref Place place in places)
+        {
+            ReadOnlySpan<byte> key = source.Slice(place.KeyStart, place.KeyLength);
+            if (place.Next is MapBranch branch)
+            {
+                place.Next = branch.Children[branch.Bound(key, afterEqual: true)];
+                MapNode.FetchForSearch(place.Next);
+                goesOn = true;
+            }
+            else if (place.Next is MapLeaf leaf)
+            {
+                place.Next = null;
+                place.Hint = place.Map.HintTo(leaf);
+                place.At = leaf.Find(key);
+                if (place.At < 0) continue;
+                Prefetch.Bytes(ref leaf.Values[place.At], Unsafe.SizeOf<object>());
+                leaf.FetchMark(place.At);
+            }
+        }
+        return goesOn;
+    }
+
     private struct Place
     {
+        public OrderedMap Map;
+
+        /// <summary>The node in which the key is searched next; null once its leaf has been searched.</summary>
+        public MapNode? Next;
         public LeafHint Hint;
         public int At;
         public int KeyStart;

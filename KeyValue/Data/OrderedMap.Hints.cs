@@ -12,8 +12,8 @@ public sealed partial class OrderedMap
     /// </summary>
     private long OtherChanges => Version - _overwrites;
 
-    /// <summary>Finds the leaf that a key belongs in.</summary>
-    internal LeafHint HintOf(ReadOnlySpan<byte> key) => new(this, LeafOf(key), OtherChanges);
+    /// <param name="leaf">Must be in the tree now.</param>
+    internal LeafHint HintTo(MapLeaf leaf) => new(this, leaf, OtherChanges);
 
     /// <summary>
     /// Overwrites a row without searching the tree. The row must be in the hint's leaf, and no snapshot may share that

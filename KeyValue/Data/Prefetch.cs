@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
 
 namespace Orleans.Raft.KeyValue;
@@ -17,14 +18,23 @@ internal static unsafe class Prefetch
     /// <summary>Prefetches a run of bytes inside an object.</summary>
     public static void Bytes<T>(ref T first, int bytes) => Lines((byte*)Unsafe.AsPointer(ref first), bytes);
 
+    public static void Bytes(ReadOnlySpan<byte> bytes) => Bytes(ref MemoryMarshal.GetReference(bytes), bytes.Length);
+
     /// <summary>
-    /// Prefetches the start of an array, its header included. It uses the array's bare address, because the null check
-    /// before any other access would wait for the array to be loaded.
+    /// Prefetches a part of an object or array. It uses the object's bare address, because the null check before any
+    /// other access would wait for the object to be loaded.
     /// </summary>
-    public static void Array(byte[] array, int bytes) => Lines((byte*)Unsafe.As<byte[], nint>(ref array), bytes);
+    /// <param name="offset">Counts from the object's header; see <see cref="OffsetOf"/>.</param>
+    public static void Part(object owner, int offset, int bytes) =>
+        Lines((byte*)Unsafe.As<object, nint>(ref owner) + offset, bytes);
+
+    /// <summary>Where a field begins in its object, for <see cref="Part"/>.</summary>
+    public static int OffsetOf<T>(object owner, ref T field) => sizeof(nint)
+        + (int)Unsafe.ByteOffset(ref Unsafe.As<StrongBox<byte>>(owner).Value, ref Unsafe.As<T, byte>(ref field));
 
     private static void Lines(byte* first, int bytes)
     {
-        for (int offset = 0; offset < bytes; offset += LineBytes) Sse.Prefetch0(first + offset);
+        for (byte* line = (byte*)((nint)first & -LineBytes); line < first + bytes; line += LineBytes)
+            Sse.Prefetch0(line);
     }
 }

@@ -168,6 +168,7 @@ public sealed partial class GroupState
 
     private EntryEffects ApplyBatch(ReadOnlySpan<byte> payload, AnswerBatchWriter? answers)
     {
+        if (Prefetch.IsSupported) MapWarmer.FetchEntry(payload);
         // Check the whole framing first, so that a malformed entry changes nothing.
         var framing = new CommandBatchReader(payload);
         while (framing.MoveNext())
@@ -214,7 +215,7 @@ public sealed partial class GroupState
                     _warmer.Add(_families[(int)family], payload, key);
                 else _warmer.AddKeyless();
             }
-            _warmer.FetchValues(payload);
+            _warmer.FetchRows(payload);
         }
         _warmer.BeginNext();
     }
