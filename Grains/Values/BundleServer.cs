@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -6,9 +7,12 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Thread-safe.</summary>
+/// <param name="execute">Runs a batch. It need not limit the time.</param>
 /// <param name="isHere">Whether this silo hosts a node.</param>
+/// <param name="limit">A batch that has no reply after this time is answered Unknown.</param>
 internal sealed class BundleServer(
-    Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeProvider time)
+    Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeSpan limit,
+    TimeProvider time)
 {
     /// <summary>
     /// Once the first group has replied, a bundle waits for the others for twice as long as that reply took, clamped to
@@ -38,11 +42,9 @@ internal sealed class BundleServer(
         for (int i = 0; i < replies.Length; i++)
             replies[i] = execute(new GroupId(groups[i]), new GroupRequest(kind, batches[i]));
 
-        await Task.WhenAny(replies);
+        await WaitAsync(Task.WhenAny(replies), TimeLeft(began));
         long patience = Math.Clamp(2 * time.GetElapsedTime(began).Ticks, LeastPatience.Ticks, MostPatience.Ticks);
-        // Do not throw here. The exception of a failed batch is thrown when the client fetches that batch's reply.
-        await Task.WhenAll((Task[])replies).WaitAsync(new TimeSpan(patience), time)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await WaitAsync(Task.WhenAll((Task[])replies), new TimeSpan(Math.Min(patience, TimeLeft(began).Ticks)));
 
         byte[]?[] answers = new byte[replies.Length][];
         for (int i = 0, bytes = 0; i < replies.Length && bytes < FullReplyBytes; i++)
@@ -52,7 +54,9 @@ internal sealed class BundleServer(
         }
         if (Array.IndexOf(answers, null) < 0) return new BundleReplyMessage(answers, Guid.Empty);
         var ticket = Guid.NewGuid();
-        _ = KeepAsync(ticket, [.. replies.Select((reply, i) => answers[i] is null ? reply : null)]);
+        TimeSpan left = TimeLeft(began);
+        _ = KeepAsync(ticket,
+            [.. replies.Select((reply, i) => answers[i] is null ? Attempt.WithinAsync(reply, left, time) : null)]);
         return new BundleReplyMessage(answers, ticket);
     }
 
@@ -63,6 +67,13 @@ internal sealed class BundleServer(
     public Task<GroupReply> CollectAsync(Guid ticket, int place) =>
         _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
+
+    private TimeSpan TimeLeft(long began) =>
+        new(Math.Clamp((limit - time.GetElapsedTime(began)).Ticks, 0, TicketLifetime.Ticks));
+
+    /// <summary>Never throws. The exception of a failed batch is thrown when the client fetches its reply.</summary>
+    private ConfiguredTaskAwaitable WaitAsync(Task replies, TimeSpan atMost) => replies.WaitAsync(atMost, time)
+        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     private byte[]? AnswersOf(Task<GroupReply> reply) => reply.IsCompletedSuccessfully
         && reply.Result is { Status: GroupReplyStatus.Answered, LeaderHint: { } leader } && isHere(leader)

@@ -151,6 +151,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// </summary>
     internal GroupReport? Report => _report.Current;
 
+    /// <summary>Whether this replica led at the end of its last turn, and has answered all requests.</summary>
+    public bool IsFreeLeader => _summary.Role == Role.Leader && WaitingRequests == 0;
+
     /// <summary>The number of requests that the replica has not answered yet.</summary>
     internal int WaitingRequests => _inbox.WaitingRequests;
 

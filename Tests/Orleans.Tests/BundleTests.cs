@@ -11,6 +11,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class BundleTests
 {
     private static readonly NodeName Here = new("here");
+    private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(400);
 
     private readonly DeterministicScheduler _scheduler = new();
     private readonly VirtualTime _time = new();
@@ -18,7 +19,7 @@ public sealed class BundleTests
     private readonly BundleServer _server;
 
     public BundleTests() =>
-        _server = new BundleServer((group, _) => _replies[group.Value].Task, node => node == Here, _time);
+        _server = new BundleServer((group, _) => _replies[group.Value].Task, node => node == Here, Limit, _time);
 
     [Fact]
     public void Batches_of_one_kind_for_one_silo_are_sent_together()
@@ -83,6 +84,29 @@ public sealed class BundleTests
         Task<GroupReply> late = _server.CollectAsync(reply.Ticket, 1);
         _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
         Assert.Equal([2], (await late).Answers.ToArray());
+    }
+
+    [Fact]
+    public async Task A_group_that_never_replies_is_answered_Unknown_when_the_time_is_up()
+    {
+        _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        _time.Advance(BundleServer.LeastPatience);
+        Task<GroupReply> late = _server.CollectAsync((await bundle).Ticket, 1);
+        _time.Advance(Limit - BundleServer.LeastPatience - TimeSpan.FromMilliseconds(1));
+        Assert.False(late.IsCompleted);
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal(GroupReplyStatus.Unknown, (await late).Status);
+    }
+
+    [Fact]
+    public async Task A_bundle_ends_when_the_time_is_up_although_no_group_has_replied()
+    {
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        _time.Advance(Limit);
+        BundleReplyMessage reply = await bundle;
+        Assert.All(reply.Answers, Assert.Null);
+        Assert.Equal(GroupReplyStatus.Unknown, (await _server.CollectAsync(reply.Ticket, 0)).Status);
     }
 
     [Fact]
