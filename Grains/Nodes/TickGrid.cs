@@ -16,6 +16,9 @@ internal sealed class TickGrid(TimeSpan period, Func<long> readMilliseconds)
     public TimeSpan UntilNext(TimeSpan interval) =>
         UntilMultipleOf(Math.Max(1, (long)interval.TotalMilliseconds / _period) * _period);
 
-    private TimeSpan UntilMultipleOf(long step) =>
-        TimeSpan.FromMilliseconds(step - ((readMilliseconds() - _start) % step));
+    /// <summary>For timers that skip all ticks within <paramref name="pause"/>.</summary>
+    public TimeSpan UntilFirstAfter(TimeSpan pause) => UntilMultipleOf(_period, (long)pause.TotalMilliseconds);
+
+    private TimeSpan UntilMultipleOf(long step, long skipped = 0) =>
+        TimeSpan.FromMilliseconds(skipped + step - ((readMilliseconds() + skipped - _start) % step));
 }

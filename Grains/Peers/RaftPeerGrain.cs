@@ -129,12 +129,15 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     private Task Tick(CancellationToken cancellationToken)
     {
         if (_replica is not { } replica) return Task.CompletedTask;
+        TimeSpan pause = replica.PauseAfterTick;
         replica.Tick();
         if (!_isTicking) return Task.CompletedTask;
-        // A grain timer's tick is costly, so a follower skips those that it does not need.
+        // A grain timer's tick is costly, so the replica gets only those that it needs.
         TickGrid grid = _node!.Ticks;
-        _ticks!.Change(replica.NeedsFewTicks ? grid.UntilNext(nodes.Options.Replica.HeartbeatInterval) : grid.UntilNext(),
-            nodes.Options.TickPeriod);
+        TimeSpan wait = replica.NeedsFewTicks
+            ? grid.UntilNext(nodes.Options.Replica.HeartbeatInterval)
+            : grid.UntilFirstAfter(pause);
+        _ticks!.Change(wait, nodes.Options.TickPeriod);
         return Task.CompletedTask;
     }
 }

@@ -26,6 +26,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     private readonly FirstCampaigns _campaigns = new();
     private readonly LeaderReport _report;
     private readonly TurnCounters _counters;
+    private readonly TickNeed _tickNeed;
     private readonly StopSignal _stop = new();
     private volatile ReplicaSummary _summary;
 
@@ -45,6 +46,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         Snapshots = new ReplicaSnapshots(this, scheduler, isSplitOff);
         _report = new LeaderReport(this);
         Silence = new SilenceKeeper(this, _duties.Expiry, _changes);
+        _tickNeed = new TickNeed(this, _duties.Expiry);
         _counters = new TurnCounters(host.Counters);
         _requests = new RequestServer(this, _inbox, _duties.Clock, _changes, _report, _counters);
         Maintenance = new ReplicaMaintenance(this);
@@ -144,7 +146,13 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// Whether the next tick can wait for a heartbeat interval, because this replica follows a leader and no election
     /// is due before then.
     /// </summary>
-    public bool NeedsFewTicks => Silence.NeedsFewTicks;
+    public bool NeedsFewTicks => _tickNeed.NeedsFewTicks;
+
+    /// <summary>
+    /// How long a leader can do without ticks after one more tick, because it only waits for its next heartbeat. Zero
+    /// if this replica does not lead or has other timed work. Read it just before calling <see cref="Tick"/>.
+    /// </summary>
+    public TimeSpan PauseAfterTick => _tickNeed.PauseAfterTick;
 
     /// <summary>
     /// A recent report on the group; null unless this replica leads and has applied an entry of its own term.
@@ -179,7 +187,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>
     /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
-    /// or has stopped. Once per interval is enough while <see cref="NeedsFewTicks"/> is true.
+    /// or has stopped. <see cref="NeedsFewTicks"/> and <see cref="PauseAfterTick"/> say which ticks may be skipped.
     /// </summary>
     public void Tick() => Post(TickInput.Instance);
 

@@ -4,8 +4,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Lets an idle group fall silent, which means that it sends no messages and needs no ticks. Also watches the nodes
-/// whose failure must wake the group, and tells the host when a follower may skip ticks. Used only within the replica's
-/// turn, but any thread may use <see cref="IsAsleep"/>, <see cref="NeedsFewTicks"/> and <see cref="SetTicking"/>.
+/// whose failure must wake the group. Used only within the replica's turn, but any thread may use
+/// <see cref="IsAsleep"/> and <see cref="SetTicking"/>.
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
@@ -14,14 +14,8 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     private TimeSpan? _alarm;
     private volatile bool _isAsleep;
 
-    // The core's FollowsUntil, as TimeSpan.Ticks; 0 if this replica has no leader to follow.
-    private long _followsUntil;
-
     /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>
     public bool IsAsleep => _isAsleep;
-
-    /// <inheritdoc cref="Replica.NeedsFewTicks"/>
-    public bool NeedsFewTicks => (replica.Now + replica.Options.HeartbeatInterval).Ticks < Volatile.Read(ref _followsUntil);
 
     /// <summary>Tells the host whether the replica needs ticks; null if the node ticks the replica.</summary>
     public Action<bool>? SetTicking { get; set; }
@@ -51,7 +45,6 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     /// </summary>
     public void Update()
     {
-        Volatile.Write(ref _followsUntil, replica.Core.FollowsUntil?.Ticks ?? 0);
         bool isSilent = replica.Core.IsSilent && replica.StopReason is null;
         if (isSilent || _watched.Length > 0) Watch(isSilent ? NodesToWatch() : []);
         TimeSpan? alarm = isSilent && replica.Core.Role == Role.Leader ? NextAt() : null;

@@ -9,7 +9,6 @@ internal sealed class LeaderState
     private readonly RaftNode _node;
     private readonly RaftOptions _options;
     private readonly Outbox _outbox;
-    private TimeSpan _nextHeartbeatAt;
     private long _uncommittedBytes;
 
     public LeaderState(RaftNode node, RaftOptions options, Outbox outbox)
@@ -33,6 +32,8 @@ internal sealed class LeaderState
 
     public LeaderReads Reads { get; } = new();
 
+    public TimeSpan NextHeartbeatAt { get; private set; }
+
     /// <summary>
     /// The index of this leader's first entry. Earlier entries are never committed by counting replicas. Raft §5.4.2.
     /// </summary>
@@ -45,7 +46,7 @@ internal sealed class LeaderState
         Followers.BeginLeadership(NoOpIndex, now);
         Followers.Use(_node.Configuration, voters, NoOpIndex, now);
         _uncommittedBytes = _node.Log.PayloadBytes(_node.CommitIndex.Next(), _node.Log.LastIndex);
-        _nextHeartbeatAt = now + _options.HeartbeatInterval;
+        NextHeartbeatAt = now + _options.HeartbeatInterval;
         Rounds.BeginLeadership();
     }
 
@@ -73,8 +74,8 @@ internal sealed class LeaderState
     /// <summary>Starts the periodic round of heartbeats; false if it is not due.</summary>
     public bool StartRoundIfDue(TimeSpan now)
     {
-        if (now < _nextHeartbeatAt) return false;
-        _nextHeartbeatAt = now + _options.HeartbeatInterval;
+        if (now < NextHeartbeatAt) return false;
+        NextHeartbeatAt = now + _options.HeartbeatInterval;
         StartRound(now);
         foreach (Progress progress in Followers.All) progress.CheckWith(Rounds.Latest);
         return true;
@@ -87,7 +88,7 @@ internal sealed class LeaderState
     {
         Followers.NoteWoken(now);
         Rounds.EndLease();
-        _nextHeartbeatAt = now + _options.HeartbeatInterval;
+        NextHeartbeatAt = now + _options.HeartbeatInterval;
         StartRound(now);
     }
 

@@ -19,6 +19,19 @@ public sealed class TickGridTests
     }
 
     [Theory]
+    [InlineData(3, 0, 22)]
+    [InlineData(3, 21, 22)]
+    [InlineData(3, 22, 47)]
+    [InlineData(0, 100, 125)]
+    public void A_pause_ends_at_the_first_tick_after_it(long age, int pause, int wait)
+    {
+        long now = 777;
+        var grid = new TickGrid(TimeSpan.FromMilliseconds(25), () => now);
+        now += age;
+        Assert.Equal(TimeSpan.FromMilliseconds(wait), grid.UntilFirstAfter(TimeSpan.FromMilliseconds(pause)));
+    }
+
+    [Theory]
     [InlineData(30, 100, 90)]
     [InlineData(30, 10, 30)]
     [InlineData(0.1, 5, 5)]

@@ -32,4 +32,56 @@ public sealed class TickNeedTests
         Assert.InRange(cluster.Time.Now - lastOffer, options.HeartbeatInterval, 2 * options.HeartbeatInterval);
         Assert.False(follower.NeedsFewTicks);
     }
+
+    [Fact]
+    public void A_leader_pauses_until_its_next_heartbeat_and_no_longer()
+    {
+        StoreCluster cluster = StartAwake();
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        Assert.Equal(TimeSpan.Zero, cluster.ReplicaOn(cluster.Followers()[0]).PauseAfterTick);
+        for (int step = 0; step < 300; step++)
+        {
+            TimeSpan pause = leader.PauseAfterTick;
+            leader.Tick();
+            cluster.Scheduler.RunUntilIdle();
+            Assert.Equal(leader.Core.NextHeartbeatAt, leader.Now + pause);
+            cluster.RunFor(TimeSpan.FromMilliseconds(step % 2 == 0 ? pause.TotalMilliseconds : 7));
+        }
+    }
+
+    [Fact]
+    public void A_leader_does_not_pause_shortly_before_a_row_expires()
+    {
+        StoreCluster cluster = StartAwake();
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        KvClient client = cluster.CreateClient();
+        var write = new WriteOperation(Bytes.Of("a"), Bytes.Of("1")) { TimeToLive = Seconds(2) };
+        cluster.Run(() => client.BatchAsync([write]));
+        TimeSpan lastPauseEnds = TimeSpan.Zero, deadline = cluster.Time.Now + Seconds(2);
+        while (leader.KeyValueBytes > 0)
+        {
+            Assert.True(cluster.Time.Now < deadline + Seconds(1), "The row has not expired.");
+            if (leader.PauseAfterTick > TimeSpan.Zero) lastPauseEnds = cluster.Time.Now + leader.PauseAfterTick;
+            cluster.RunFor(TimeSpan.FromMilliseconds(1));
+        }
+        Assert.InRange(lastPauseEnds, deadline - Seconds(0.5), deadline);
+    }
+
+    [Fact]
+    public void A_leader_does_not_pause_while_it_hands_over()
+    {
+        StoreCluster cluster = StartAwake();
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        NodeName target = cluster.Followers()[0];
+        cluster.Isolate(target);
+        Assert.Equal(TransferStatus.Started, cluster.Run(() => leader.TransferLeadershipAsync(target)));
+        Assert.Equal(TimeSpan.Zero, leader.PauseAfterTick);
+    }
+
+    private static StoreCluster StartAwake()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Replica = new() { SilenceAfter = null } });
+        cluster.RunFor(Seconds(3));
+        return cluster;
+    }
 }
