@@ -74,8 +74,10 @@ public sealed class OrleansRaftOptions
     /// </summary>
     public TimeSpan TickPeriod { get; set; } = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>How long to wait for another silo's answer to one request. Default 400 ms, which is less than the 500
-    /// ms that a client waits for this silo.</summary>
+    /// <summary>
+    /// How long to wait for a group's answer to one request, or to requests that a client sent in one message. Default
+    /// 400 ms, which is less than the 500 ms that a client waits for this silo.
+    /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromMilliseconds(400);
 
     /// <summary>How long to wait for the reply to a frame before it counts as lost. Default 500 ms.</summary>

@@ -68,6 +68,7 @@ internal sealed class BundleServer(
         _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
 
+    /// <summary>The rest of the bundle's time limit, but no more than any client waits.</summary>
     private TimeSpan TimeLeft(long began) =>
         new(Math.Clamp((limit - time.GetElapsedTime(began)).Ticks, 0, TicketLifetime.Ticks));
 

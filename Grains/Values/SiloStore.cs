@@ -33,30 +33,33 @@ internal sealed class SiloStore : IAsyncDisposable
 
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
-        RequestMetrics.AreOn ? MeasureAsync(_joiner.ExecuteAsync, group, request) : _joiner.ExecuteAsync(group, request);
+        RequestMetrics.AreOn ? MeasureAsync(group, request, leader: null) : _joiner.ExecuteAsync(group, request);
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
-    private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request) =>
-        RequestMetrics.AreOn ? MeasureAsync(TakeShortestWay, group, request) : TakeShortestWay(group, request);
-
     /// <summary>
-    /// Hands a batch straight to its leader if there is no other batch to combine it with. This saves the joiner's
-    /// tasks and the timer of an attempt, so the caller must limit the time.
+    /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This
+    /// saves the joiner's tasks and the timer of an attempt, so the bundle must limit the time.
     /// </summary>
-    private Task<GroupReply> TakeShortestWay(GroupId group, GroupRequest request) =>
-        request.Kind is RequestKind.Write or RequestKind.LinearizableRead
-        && _nodes.FindReplica(group) is { Replica: { IsFreeLeader: true } leader }
-            ? leader.ExecuteAsync(request)
-            : _joiner.ExecuteAsync(group, request);
+    private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
+    {
+        // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
+        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
+            || _nodes.FindReplica(group) is not { Replica: { LeadsWithoutRequests: true } leader })
+            return ExecuteAsync(group, request);
+        return RequestMetrics.AreOn ? MeasureAsync(group, request, leader) : leader.ExecuteAsync(request);
+    }
 
-    private static async Task<GroupReply> MeasureAsync(
-        Func<GroupId, GroupRequest, Task<GroupReply>> execute, GroupId group, GroupRequest request)
+    /// <param name="leader">Gets the batch directly; null to send it through the joiner.</param>
+    private async Task<GroupReply> MeasureAsync(GroupId group, GroupRequest request, Replica? leader)
     {
         RequestMeasurement measured = RequestMetrics.Begin("Execute");
         try
         {
-            GroupReply reply = await execute(group, request);
+            // With the time limit, the recorded outcome is the one that the client gets.
+            GroupReply reply = await (leader is null
+                ? _joiner.ExecuteAsync(group, request)
+                : Attempt.WithinAsync(leader.ExecuteAsync(request), _nodes.Options.AttemptTimeout, TimeProvider.System));
             measured.End(reply.Status.ToString());
             return reply;
         }

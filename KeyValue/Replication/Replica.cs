@@ -159,8 +159,10 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// </summary>
     internal GroupReport? Report => _report.Current;
 
-    /// <summary>Whether this replica led at the end of its last turn, and has answered all requests.</summary>
-    public bool IsFreeLeader => _summary.Role == Role.Leader && WaitingRequests == 0;
+    /// <summary>
+    /// Whether this replica led at the end of its last turn, and has answered all requests, including watches.
+    /// </summary>
+    public bool LeadsWithoutRequests => _summary.Role == Role.Leader && WaitingRequests == 0;
 
     /// <summary>The number of requests that the replica has not answered yet.</summary>
     internal int WaitingRequests => _inbox.WaitingRequests;

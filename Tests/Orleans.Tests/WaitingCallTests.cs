@@ -52,6 +52,28 @@ public sealed class WaitingCallTests : IAsyncLifetime
         else Assert.IsType<TimeoutException>(waiting.Exception!.InnerException);
     }
 
+    [Fact]
+    public async Task A_bundle_whose_writes_cannot_commit_ends_and_reports_none_as_applied()
+    {
+        NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
+        HoldingDisk[] followers = [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])];
+        IBundleGrain grain = _cluster.GrainsOf(leader).GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
+        foreach (HoldingDisk disk in followers) disk.HoldLog();
+        try
+        {
+            // The first batch goes straight to the leader, and the second through the joiner. The followers still
+            // answer heartbeats, so only the bundle's time limit can end the call.
+            BundleReplyMessage reply = await grain.ExecuteMany(
+                (byte)RequestKind.Write, [Group.Value, Group.Value], [OpenSession(), OpenSession()]);
+            Assert.All(reply.Answers, Assert.Null);
+            Assert.NotEqual(GroupReplyStatus.Answered, (GroupReplyStatus)(await grain.Collect(reply.Ticket, 0)).Status);
+        }
+        finally
+        {
+            foreach (HoldingDisk disk in followers) disk.FailLog();
+        }
+    }
+
     private static byte[] OpenSession()
     {
         var writer = new CommandBatchWriter();
