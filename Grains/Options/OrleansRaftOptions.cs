@@ -70,7 +70,8 @@ public sealed class OrleansRaftOptions
 
     /// <summary>
     /// How often a replica checks its timeouts: at most a third of the heartbeat interval. A follower that hears its
-    /// leader checks only once per heartbeat interval. Default 25 ms.
+    /// leader checks only once per heartbeat interval, and a leader skips up to 100 ms of checks while it only waits for
+    /// its next heartbeat. Default 25 ms.
     /// </summary>
     public TimeSpan TickPeriod { get; set; } = TimeSpan.FromMilliseconds(25);
 

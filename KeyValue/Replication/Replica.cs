@@ -149,7 +149,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     public bool NeedsFewTicks => _tickNeed.NeedsFewTicks;
 
     /// <summary>
-    /// How long a leader can do without ticks after one more tick, because it only waits for its next heartbeat. Zero
+    /// How long a leader can do without ticks after one more tick: until its next heartbeat, but at most 100 ms. Zero
     /// if this replica does not lead or has other timed work. Read it just before calling <see cref="Tick"/>.
     /// </summary>
     public TimeSpan PauseAfterTick => _tickNeed.PauseAfterTick;

@@ -17,6 +17,9 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>
     public bool IsAsleep => _isAsleep;
 
+    /// <summary>Whether the replica has had no request for so long that its group should fall silent.</summary>
+    public bool IsDue => replica.Now - _lastAskedAt >= replica.Options.SilenceAfter;
+
     /// <summary>Tells the host whether the replica needs ticks; null if the node ticks the replica.</summary>
     public Action<bool>? SetTicking { get; set; }
 
@@ -33,7 +36,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     {
         RaftNode core = replica.Core;
         if (core.Role != Role.Leader || core.IsSilent || !core.MayFallSilent) return;
-        if (replica.Now - _lastAskedAt < replica.Options.SilenceAfter) return;
+        if (!IsDue) return;
         // Stay awake if the group would soon have to wake for its deadlines.
         if (expiry.NextAt - replica.Now < replica.Options.SilenceAfter) return;
         core.OfferSilence([.. AbsentMembers().Select(member => member.Id)], replica.Now);

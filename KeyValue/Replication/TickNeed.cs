@@ -6,6 +6,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class TickNeed(Replica replica, RowExpiry expiry)
 {
+    /// <summary>Work that arrives during a pause waits for its end, so no pause is longer than this.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
+
     // Both are TimeSpan.Ticks on the node's clock, and 0 while the replica needs every tick.
     private long _followsUntil;
     private long _nextHeartbeatAt;
@@ -22,7 +25,8 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
             if (heartbeatAt == 0) return TimeSpan.Zero;
             TimeSpan left = new TimeSpan(heartbeatAt) - replica.Now;
             // If the heartbeat is due, the coming tick sends it.
-            return left > TimeSpan.Zero ? left : Heartbeat;
+            if (left <= TimeSpan.Zero) left = Heartbeat;
+            return left < LongestPause ? left : LongestPause;
         }
     }
 
@@ -32,13 +36,14 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
     public void Update()
     {
         Volatile.Write(ref _followsUntil, replica.Core.FollowsUntil?.Ticks ?? 0);
-        Volatile.Write(ref _nextHeartbeatAt, replica.Core.NextHeartbeatAt is { } at && !HasTimedWork(at) ? at.Ticks : 0);
+        Volatile.Write(ref _nextHeartbeatAt, replica.Core.NextHeartbeatAt is { } at && !HasTimedWork() ? at.Ticks : 0);
     }
 
     /// <summary>
-    /// Whether the leader has work that should not wait for a heartbeat. The pause can last until the heartbeat after
-    /// the next one, so rows that expire until then count.
+    /// Whether the leader has work that needs every tick. A group can fall silent only in a tick that proposes nothing,
+    /// and rare ticks might all log the group's time. Rows count if they expire before the end of the next pause, which
+    /// may begin only after the present one.
     /// </summary>
-    private bool HasTimedWork(TimeSpan nextHeartbeatAt) => replica.Core.IsTransferringLeadership
-        || !replica.Snapshots.Sender.IsIdle || expiry.NextAt < nextHeartbeatAt + (2 * Heartbeat);
+    private bool HasTimedWork() => replica.Core.IsTransferringLeadership || !replica.Snapshots.Sender.IsIdle
+        || replica.Silence.IsDue || (expiry.NextAt is { } due && due < replica.Now + (3 * LongestPause));
 }

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime;
 using Orleans.Runtime.Diagnostics;
@@ -45,7 +47,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
             await RaftTestCluster.WaitAsync("a group that is used is ticked", async () =>
             {
                 await _cluster.Store.PutAsync("!k"u8.ToArray(), "v"u8.ToArray());
-                return TicksOf(Busy) >= busy + 150;
+                return TicksOf(Busy) >= busy + 70;
             });
             // Each replica may still have received one tick.
             return TicksOf(Silent) - before <= silent.Length;
@@ -53,18 +55,20 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
 
         long asleep = TicksOf(Silent);
         await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
-        await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 30);
+        await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 15);
     }
 
     [Fact]
-    public async Task A_follower_that_gets_only_heartbeats_skips_ticks()
+    public async Task The_leader_and_the_followers_of_a_used_group_skip_most_ticks()
     {
+        TimeSpan period = new OrleansRaftOptions().TickPeriod;
+        long began = Stopwatch.GetTimestamp();
         long[] earlier = TicksOnEachSilo(Busy);
-        await RaftTestCluster.WaitAsync("a follower has skipped many of the ticks that its leader got", async () =>
+        await RaftTestCluster.WaitAsync("each replica got ticks, but fewer than half of all", async () =>
         {
             await _cluster.Store.GetAsync("!k"u8.ToArray()); // Keeps the group awake without sending entries.
             long[] since = [.. TicksOnEachSilo(Busy).Zip(earlier, (now, then) => now - then)];
-            return since.Max() - since.Min() >= 40;
+            return since.Min() >= 10 && 2 * since.Max() < Stopwatch.GetElapsedTime(began) / period;
         });
     }
 

@@ -78,6 +78,37 @@ public sealed class TickNeedTests
         Assert.Equal(TimeSpan.Zero, leader.PauseAfterTick);
     }
 
+    [Fact]
+    public void A_pause_is_short_even_if_heartbeats_are_rare()
+    {
+        var options = new ReplicaOptions
+        {
+            SilenceAfter = null,
+            HeartbeatInterval = Seconds(1),
+            ElectionTimeout = Seconds(5),
+        };
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Replica = options });
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        TimeSpan longest = TimeSpan.Zero;
+        for (int step = 0; step < 100; step++)
+        {
+            cluster.RunFor(TimeSpan.FromMilliseconds(15));
+            if (leader.PauseAfterTick > longest) longest = leader.PauseAfterTick;
+        }
+        Assert.Equal(TimeSpan.FromMilliseconds(100), longest);
+    }
+
+    [Fact]
+    public void A_leader_does_not_pause_while_its_group_should_fall_silent()
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        Replica leader = cluster.ReplicaOn(cluster.Leader());
+        cluster.Put(cluster.CreateClient(), "a", "1");
+        Assert.NotEqual(TimeSpan.Zero, leader.PauseAfterTick);
+        cluster.RunUntil(() => leader.PauseAfterTick == TimeSpan.Zero, Seconds(5), "the leader needs every tick");
+        Assert.False(leader.IsAsleep);
+    }
+
     private static StoreCluster StartAwake()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Replica = new() { SilenceAfter = null } });
