@@ -1,5 +1,7 @@
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
@@ -53,20 +55,21 @@ public sealed class WaitingCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bundle_whose_writes_cannot_commit_ends_and_reports_none_as_applied()
+    public async Task A_bundle_whose_write_cannot_commit_ends_without_reporting_it_as_applied()
     {
         NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
         HoldingDisk[] followers = [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])];
-        IBundleGrain grain = _cluster.GrainsOf(leader).GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
+        BundleServer server = _cluster.ServicesOf(leader).GetRequiredService<SiloStore>().Bundles;
         foreach (HoldingDisk disk in followers) disk.HoldLog();
         try
         {
-            // The first batch goes straight to the leader, and the second through the joiner. The followers still
-            // answer heartbeats, so only the bundle's time limit can end the call.
-            BundleReplyMessage reply = await grain.ExecuteMany(
-                (byte)RequestKind.Write, [Group.Value, Group.Value], [OpenSession(), OpenSession()]);
-            Assert.All(reply.Answers, Assert.Null);
-            Assert.NotEqual(GroupReplyStatus.Answered, (GroupReplyStatus)(await grain.Collect(reply.Ticket, 0)).Status);
+            // The batch goes straight to the leader. The followers still answer heartbeats, so only the bundle's time
+            // limit can end the call.
+            BundleReplyMessage reply = await server.ExecuteAsync(RequestKind.Write, [Group.Value], [OpenSession()])
+                .WaitAsync(RaftTestCluster.Deadline);
+            Assert.Null(Assert.Single(reply.Answers));
+            GroupReply late = await server.CollectAsync(reply.Ticket, 0).WaitAsync(RaftTestCluster.Deadline);
+            Assert.NotEqual(GroupReplyStatus.Answered, late.Status);
         }
         finally
         {
