@@ -159,7 +159,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         {
             bool reports = registry.Reports(request.Node, now);
             // A repeat can arrive just after the node has returned with a new disk, and must not remove that disk.
-            if (request.IsRepeat && now - node.ReturnedAt < LatestRepeat && (reports || node.IsSilentSinceReturn))
+            if (request.IsRepeat && now - node.ReturnedAt < LatestRepeat && (reports || node.IsUnheardSinceReturn))
                 return Done($"{request.Node} is back with a new disk");
             if (reports)
                 return Refused($"{request.Node} is up with its disk. Only a node that lost its disk is replaced; use "

@@ -14,7 +14,8 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
     /// <summary>When the current controller admitted the node with a new disk; null if it has not.</summary>
     public TimeSpan? ReturnedAt { get; set; }
 
-    public bool IsSilentSinceReturn => HeardAt == ReturnedAt;
+    /// <summary>Whether nothing has come from the node since it was admitted with a new disk.</summary>
+    public bool IsUnheardSinceReturn => HeardAt == ReturnedAt;
 
     /// <summary>Whether the node has reported to the current controller.</summary>
     public bool HasReported { get; set; }

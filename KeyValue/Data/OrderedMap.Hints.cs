@@ -12,7 +12,7 @@ public sealed partial class OrderedMap
     /// </summary>
     private long OtherChanges => Version - _overwrites;
 
-    /// <param name="leaf">Must be in the tree now.</param>
+    /// <summary>Makes a hint for <see cref="TryOverwrite"/>, from a leaf that is in the tree now.</summary>
     internal LeafHint HintTo(MapLeaf leaf) => new(this, leaf, OtherChanges);
 
     /// <summary>

@@ -57,7 +57,10 @@ internal sealed class GroupClock(Replica replica)
     public bool HasDeadlines =>
         replica.State.NextDeadlineMilliseconds != long.MaxValue || replica.State.Transactions.PreparedCount > 0;
 
-    /// <summary>A lower bound for the current group time; 0 if this replica has no estimate.</summary>
+    /// <summary>
+    /// A lower bound for the current group time, apart from the drift of this node's clock. 0 if this replica has no
+    /// estimate.
+    /// </summary>
     public long Present => (_start ?? Applied) is { } known
         ? known.GroupTimeMilliseconds + (long)(replica.Now - known.At).TotalMilliseconds
         : 0;
@@ -91,7 +94,7 @@ internal sealed class GroupClock(Replica replica)
     /// </summary>
     public void CatchUp()
     {
-        if (replica.Core.Role == Role.Leader && (IsNeeded || _start is not null)) WriteIfDue();
+        if (replica.Core.Role == Role.Leader && (_start is not null || IsNeeded)) WriteIfDue();
     }
 
     /// <summary>
@@ -125,7 +128,7 @@ internal sealed class GroupClock(Replica replica)
             // A new leader keeps the estimate that it made as a follower. It applied the previous leader's last entries
             // late, so an estimate based on them would lag.
             bool isStarting = replica.Core.Role == Role.Leader && _start is null;
-            // With deadlines, the time is logged once per silent period. After a much longer gap, the estimate dates
+            // With deadlines, the time is logged at least once a minute. After a much longer gap, the estimate dates
             // from before the present deadlines, and this node's clock may have drifted ahead since.
             bool isAfterGap = time - known.GroupTimeMilliseconds > 2 * SilentPeriod.TotalMilliseconds;
             if (known.GroupTimeMilliseconds == time || (isStarting && !isAfterGap)) return;
