@@ -56,7 +56,6 @@ public sealed partial class Replica
         _report.Update();
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();
-        _tickNeed.Update();
         Silence.Update();
         _inbox.EndTurn();
     }

@@ -26,7 +26,6 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     private readonly FirstCampaigns _campaigns = new();
     private readonly LeaderReport _report;
     private readonly TurnCounters _counters;
-    private readonly TickNeed _tickNeed;
     private readonly StopSignal _stop = new();
     private volatile ReplicaSummary _summary;
 
@@ -46,7 +45,6 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         Snapshots = new ReplicaSnapshots(this, scheduler, isSplitOff);
         _report = new LeaderReport(this);
         Silence = new SilenceKeeper(this, _duties.Expiry, _changes);
-        _tickNeed = new TickNeed(this, _duties.Expiry);
         _counters = new TurnCounters(host.Counters);
         _requests = new RequestServer(this, _inbox, _duties.Clock, _changes, _report, _counters);
         Maintenance = new ReplicaMaintenance(this);
@@ -146,13 +144,13 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// Whether the next tick can wait for a heartbeat interval, because this replica follows a leader and no election
     /// is due before then.
     /// </summary>
-    public bool NeedsFewTicks => _tickNeed.NeedsFewTicks;
+    public bool NeedsFewTicks => Silence.Ticks.NeedsFewTicks;
 
     /// <summary>
     /// How long a leader can do without ticks after one more tick: until its next heartbeat, but at most 100 ms. Zero
     /// if this replica does not lead or has other timed work. Read it just before calling <see cref="Tick"/>.
     /// </summary>
-    public TimeSpan PauseAfterTick => _tickNeed.PauseAfterTick;
+    public TimeSpan PauseAfterTick => Silence.Ticks.PauseAfterTick;
 
     /// <summary>
     /// A recent report on the group; null unless this replica leads and has applied an entry of its own term.

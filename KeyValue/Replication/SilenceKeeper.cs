@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Lets an idle group fall silent, which means that it sends no messages and needs no ticks. Also watches the nodes
 /// whose failure must wake the group. Used only within the replica's turn, but any thread may use
-/// <see cref="IsAsleep"/> and <see cref="SetTicking"/>.
+/// <see cref="IsAsleep"/>, <see cref="Ticks"/> and <see cref="SetTicking"/>.
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
@@ -16,6 +16,9 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
 
     /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>
     public bool IsAsleep => _isAsleep;
+
+    /// <summary>Which ticks the replica needs while it is awake.</summary>
+    public TickNeed Ticks { get; } = new(replica, expiry);
 
     /// <summary>Whether the replica has had no request for so long that its group should fall silent.</summary>
     public bool IsDue => replica.Now - _lastAskedAt >= replica.Options.SilenceAfter;
@@ -48,6 +51,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     /// </summary>
     public void Update()
     {
+        Ticks.Update();
         bool isSilent = replica.Core.IsSilent && replica.StopReason is null;
         if (isSilent || _watched.Length > 0) Watch(isSilent ? NodesToWatch() : []);
         TimeSpan? alarm = isSilent && replica.Core.Role == Role.Leader ? NextAt() : null;
