@@ -64,6 +64,7 @@ public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture
     {
         string database = await PreparedAsync();
         var builder = new InProcessTestClusterBuilder(1);
+        builder.Options.ConfigureFileLogging = false;
         builder.ConfigureSilo((_, silo) => silo.AddAdoNetGrainStorage("kept", options =>
         {
             options.Invariant = ClusterDatabase.Invariant;
