@@ -143,7 +143,7 @@ public sealed partial class OrderedMap
     internal static long ArrayBytes(long length) => ArrayOverheadBytes + ((length + 7) & ~7L);
 
     /// <summary>The leaf that a key belongs in.</summary>
-    private MapLeaf LeafOf(ReadOnlySpan<byte> key) => LeafOf(_root, key);
+    internal MapLeaf LeafOf(ReadOnlySpan<byte> key) => LeafOf(_root, key);
 
     private static MapLeaf LeafOf(MapNode node, ReadOnlySpan<byte> key)
     {

@@ -78,12 +78,7 @@ public sealed class LeafHintTests
         Assert.Equal(Old, kept);
     }
 
-    private static LeafHint HintOf(OrderedMap map, byte[] key)
-    {
-        MapNode node = map.Root;
-        while (node is MapBranch branch) node = branch.Children[branch.Bound(key, afterEqual: true)];
-        return map.HintTo((MapLeaf)node);
-    }
+    private static LeafHint HintOf(OrderedMap map, byte[] key) => map.HintTo(map.LeafOf(key));
 
     private static byte[] KeyOf(int row) => Bytes.Of($"{row:D4}");
 
