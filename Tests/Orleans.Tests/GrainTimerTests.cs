@@ -47,7 +47,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
             await RaftTestCluster.WaitAsync("a group that is used is ticked", async () =>
             {
                 await _cluster.Store.PutAsync("!k"u8.ToArray(), "v"u8.ToArray());
-                return TicksOf(Busy) >= busy + 70;
+                return TicksOf(Busy) >= busy + 150;
             });
             // Each replica may still have received one tick.
             return TicksOf(Silent) - before <= silent.Length;
@@ -55,6 +55,7 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
 
         long asleep = TicksOf(Silent);
         await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
+        // The group is awake for about a second, in which each of its three replicas gets eight to ten ticks.
         await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 15);
     }
 
