@@ -39,11 +39,10 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
         Volatile.Write(ref _nextHeartbeatAt, replica.Core.NextHeartbeatAt is { } at && !HasTimedWork() ? at.Ticks : 0);
     }
 
-    /// <summary>
-    /// Whether the leader has work that needs every tick. A group can fall silent only in a tick that proposes nothing,
-    /// and rare ticks might all log the group's time. Rows count if they expire before the end of the next pause, which
-    /// may begin only after the present one.
-    /// </summary>
+    /// <summary>Whether the leader has work that needs every tick.</summary>
     private bool HasTimedWork() => replica.Core.IsTransferringLeadership || !replica.Snapshots.Sender.IsIdle
-        || replica.Silence.IsDue || (expiry.NextAt is { } due && due < replica.Now + (3 * LongestPause));
+        // A leader can fall silent only in a tick that proposes nothing. If ticks are rare, each may log the time.
+        || replica.Silence.IsDue
+        // The host reads this result only after its present pause, and then starts another. So look past both pauses.
+        || (expiry.NextAt is { } due && due < replica.Now + (3 * LongestPause));
 }

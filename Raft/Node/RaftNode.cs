@@ -87,7 +87,7 @@ public sealed partial class RaftNode
     /// </summary>
     public TimeSpan? FollowsUntil => Role == Role.Follower && !Leader.IsNone ? _election.Deadline : null;
 
-    /// <summary>From when a tick makes this leader send heartbeats. Null if this replica does not lead.</summary>
+    /// <summary>The time at which this leader's next heartbeat is due. Null if this replica does not lead.</summary>
     public TimeSpan? NextHeartbeatAt => Role == Role.Leader ? _leading.NextHeartbeatAt : null;
 
     internal RaftLog Log => _log;
