@@ -23,6 +23,9 @@ internal abstract class FuzzTarget
     /// <summary>This target's share of the inputs, relative to the other targets.</summary>
     public virtual int Weight => 10;
 
+    /// <summary>A short run needs this many inputs to include some that the target accepts.</summary>
+    public virtual int LeastInputs => 0;
+
     /// <summary>Whether any flipped bit of a valid input must be noticed.</summary>
     public virtual bool IsChecksummed => false;
 

@@ -22,6 +22,9 @@ internal sealed class ClientAnswerTarget : FuzzTarget
 
     public override int Weight => 4;
 
+    // Only about one random answer in 130 fits its call.
+    public override int LeastInputs => 2_000;
+
     public override bool GeneratesValid => false;
 
     public override byte[] Generate(FuzzRandom random) =>

@@ -19,9 +19,10 @@ public sealed class FuzzTests(ITestOutputHelper output)
         output.WriteLine($"fresh seed {fresh} ({name})");
         using var watch = new HangWatch(hanging => Environment.FailFast(
             $"{hanging.Target.Name}: input {hanging.Number} of seed {hanging.Seed} does not end"));
+        long inputs = Math.Max(target.LeastInputs, Inputs * target.Weight / 10);
         foreach (ulong seed in (ulong[])[1, fresh])
         {
-            FuzzResult result = FuzzRun.Run(target, seed, 0, Inputs * target.Weight / 10, watch);
+            FuzzResult result = FuzzRun.Run(target, seed, 0, inputs, watch);
             Assert.True(result.Finding is null, result.Finding?.ToString());
             Assert.True(result.Accepted > 0 && result.Refused > 0 || name == "line-reader",
                 $"{name}: {result.Accepted} accepted, {result.Refused} refused: this proves little");
