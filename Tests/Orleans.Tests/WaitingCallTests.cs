@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Core;
@@ -55,21 +56,50 @@ public sealed class WaitingCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bundle_whose_write_cannot_commit_ends_without_reporting_it_as_applied()
+    public Task A_bundle_whose_write_cannot_commit_ends_without_reporting_it_as_applied() =>
+        WhileNothingCommitsAsync(async server =>
+        {
+            BundleReplyMessage reply = await server.ExecuteAsync(RequestKind.Write, [Group.Value], [OpenSession()]);
+            Assert.Null(Assert.Single(reply.Answers));
+            GroupReply late = await server.CollectAsync(reply.Ticket, 0);
+            Assert.NotEqual(GroupReplyStatus.Answered, late.Status);
+        });
+
+    [Fact]
+    public Task A_bundled_write_that_cannot_commit_is_measured_when_its_time_is_up() =>
+        WhileNothingCommitsAsync(async server =>
+        {
+            // The parent tells this request apart from those of other tests.
+            using Activity parent = new Activity(nameof(WaitingCallTests)).Start();
+            var outcome = new TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            using var listener = new ActivityListener
+            {
+                ShouldListenTo = source => source.Name == StoreMetrics.Name,
+                Sample = (ref ActivityCreationOptions<ActivityContext> options) =>
+                    options.TraceId == parent.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+                ActivityStopped = activity =>
+                {
+                    if (activity.Parent == parent) outcome.SetResult(activity.GetTagItem("outcome"));
+                },
+            };
+            ActivitySource.AddActivityListener(listener);
+            await server.ExecuteAsync(RequestKind.Write, [Group.Value], [OpenSession()]);
+            Assert.NotEqual(nameof(GroupReplyStatus.Answered), Assert.IsType<string>(await outcome.Task));
+        });
+
+    /// <summary>
+    /// Runs a test on the leader's silo while the followers' disks are held. The followers still answer heartbeats, so
+    /// only a time limit can end a write.
+    /// </summary>
+    private async Task WhileNothingCommitsAsync(Func<BundleServer, Task> test)
     {
         NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
         HoldingDisk[] followers = [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])];
-        BundleServer server = _cluster.ServicesOf(leader).GetRequiredService<SiloStore>().Bundles;
         foreach (HoldingDisk disk in followers) disk.HoldLog();
         try
         {
-            // The batch goes straight to the leader. The followers still answer heartbeats, so only the bundle's time
-            // limit can end the call.
-            BundleReplyMessage reply = await server.ExecuteAsync(RequestKind.Write, [Group.Value], [OpenSession()])
+            await test(_cluster.ServicesOf(leader).GetRequiredService<SiloStore>().Bundles)
                 .WaitAsync(RaftTestCluster.Deadline);
-            Assert.Null(Assert.Single(reply.Answers));
-            GroupReply late = await server.CollectAsync(reply.Ticket, 0).WaitAsync(RaftTestCluster.Deadline);
-            Assert.NotEqual(GroupReplyStatus.Answered, late.Status);
         }
         finally
         {
