@@ -34,8 +34,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
     [Fact]
     public async Task A_call_that_waits_for_its_commit_delays_neither_other_callers_nor_ticks()
     {
-        NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
-        HoldingDisk[] followers = [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])];
+        (NodeName leader, HoldingDisk[] followers) = await FindLeaderAndOtherDisksAsync();
         IRaftPeerGrain grain = _cluster.GrainsOf(leader).GetGrain<IRaftPeerGrain>($"{Group}/{leader}");
         foreach (HoldingDisk disk in followers) disk.HoldLog();
 
@@ -69,7 +68,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
     public Task A_bundled_write_that_cannot_commit_is_measured_when_its_time_is_up() =>
         WhileNothingCommitsAsync(async server =>
         {
-            // The parent tells this request apart from those of other tests.
+            // The listener hears other tests too. Only this test's request has this parent.
             using Activity parent = new Activity(nameof(WaitingCallTests)).Start();
             var outcome = new TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously);
             using var listener = new ActivityListener
@@ -93,8 +92,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
     /// </summary>
     private async Task WhileNothingCommitsAsync(Func<BundleServer, Task> test)
     {
-        NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
-        HoldingDisk[] followers = [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])];
+        (NodeName leader, HoldingDisk[] followers) = await FindLeaderAndOtherDisksAsync();
         foreach (HoldingDisk disk in followers) disk.HoldLog();
         try
         {
@@ -105,6 +103,12 @@ public sealed class WaitingCallTests : IAsyncLifetime
         {
             foreach (HoldingDisk disk in followers) disk.FailLog();
         }
+    }
+
+    private async Task<(NodeName Leader, HoldingDisk[] Followers)> FindLeaderAndOtherDisksAsync()
+    {
+        NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
+        return (leader, [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])]);
     }
 
     private static byte[] OpenSession()
