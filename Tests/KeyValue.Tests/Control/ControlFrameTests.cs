@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
@@ -135,9 +136,8 @@ public sealed class ControlFrameTests
         byte[] frame = ControlFrame.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
         // The number of groups is followed by four empty lists.
         frame = Repaired([.. frame[..^5], 0xff, 0xff, 0xff, 0x07, 0, 0, 0, 0]);
-        long before = GC.GetAllocatedBytesForCurrentThread();
         Assert.NotEqual(FrameStatus.Ok, ControlFrame.TryDecode(frame, out _, out _));
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000);
+        Assert.InRange(Allocations.Of(() => ControlFrame.TryDecode(frame, out _, out _)), 0, 10_000);
     }
 
     [Fact]

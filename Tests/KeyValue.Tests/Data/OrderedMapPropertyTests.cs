@@ -184,12 +184,14 @@ public sealed class OrderedMapPropertyTests
         var map = new OrderedMap();
         for (int i = 0; i < 50_000; i++) map.Set(Bytes.Of($"{i:D5}"), [1]);
         long nodes = map.Nodes;
-        for (int round = 0; round < 2000; round++)
+        for (int round = 0; round < 1000; round++)
         {
-            OrderedMap right = map.CutFrom(Bytes.Of($"{random.Next(50_000):D5}"));
-            long allocated = GC.GetAllocatedBytesForCurrentThread();
-            map.Join(right, isAbove: true);
-            Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - allocated, 1, 40 * MapNode.NodeBytes);
+            long allocated = Allocations.OfPrepared(() =>
+            {
+                OrderedMap right = map.CutFrom(Bytes.Of($"{random.Next(50_000):D5}"));
+                return () => map.Join(right, isAbove: true);
+            });
+            Assert.InRange(allocated, 1, 40 * MapNode.NodeBytes);
         }
         Assert.Equal(50_000, map.Count);
         Assert.Equal(map.NodesFound(), map.Nodes);

@@ -1,3 +1,4 @@
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;
@@ -111,11 +112,8 @@ public sealed class OrderedMapTests
     {
         var map = new OrderedMap();
         for (int i = 0; i < keys; i++) map.Set(BitConverter.GetBytes(i), []);
-        int counted = map.Snapshot().Count;
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        OrderedMapSnapshot snapshot = map.Snapshot();
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 200);
-        Assert.Equal((keys, keys), (counted, snapshot.Count));
+        Assert.InRange(Allocations.Of(() => map.Snapshot()), 0, 200);
+        Assert.Equal(keys, map.Snapshot().Count);
     }
 
     [Fact]

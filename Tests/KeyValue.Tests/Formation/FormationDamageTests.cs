@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests;
 
@@ -28,10 +29,8 @@ public sealed class FormationDamageTests
     public void A_length_beyond_the_input_allocates_no_memory(string plan)
     {
         byte[] bytes = Convert.FromHexString(plan);
-        Assert.Throws<FormationException>(() => FormationPlan.Decode(bytes));
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.Throws<FormationException>(() => FormationPlan.Decode(bytes));
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
+        long allocated = Allocations.Of(() => Assert.Throws<FormationException>(() => FormationPlan.Decode(bytes)));
+        Assert.InRange(allocated, 0, 20_000);
     }
 
     [Fact]

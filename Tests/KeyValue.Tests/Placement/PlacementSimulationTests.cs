@@ -49,11 +49,10 @@ public sealed class PlacementSimulationTests
             world.Add((uint)id, 1000 + id, 1 + id % 9, 1 + (id + 1) % 9, 1 + (id + 2) % 9);
         world.Nodes[Name(10)] = new ModelNode(Name(10));
         ClusterModel model = world.Model();
-        PlacementController.Decide(model, world.Options);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        IReadOnlyList<Decision> decisions = PlacementController.Decide(model, world.Options);
+        IReadOnlyList<Decision> decisions = [];
+        long allocated = Allocations.Of(() => decisions = PlacementController.Decide(model, world.Options));
         Assert.Equal(2, decisions.OfType<AddLearnerDecision>().Count());
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 30_000_000);
+        Assert.InRange(allocated, 0, 30_000_000);
     }
 
     private static PlacementWorld AnyWorld(Random random)

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
@@ -14,28 +15,29 @@ public sealed class AllocationTests
         SessionId session = group.Open();
         var answers = new AnswerBatchWriter();
         int answered = 0;
-        byte[][] batches = [.. Enumerable.Range(0, 30).Select(i => Batch(session, i * Commands))];
-        foreach (byte[] batch in batches[..20]) Apply(batch);
-        Assert.InRange(Allocated(batches[20..25]), 0, 1000);
-        GroupStateSnapshot snapshot = group.State.Snapshot();
+        var batches = new Queue<byte[]>(Enumerable.Range(0, 35).Select(i => Batch(session, i * Commands)));
+        Apply(15);
+        Assert.InRange(Allocations.Of(() => Apply(5)), 0, 1000);
+        GroupStateSnapshot? snapshot = null;
+        long afterSnapshot = Allocations.OfPrepared(() =>
+        {
+            snapshot = group.State.Snapshot();
+            return () => Apply(5);
+        });
         const int NodeCopies = 2 * (MapNode.NodeBytes + 1000);
-        Assert.InRange(Allocated(batches[25..]), Commands * ValueArrayBytes, (Commands * ValueArrayBytes) + NodeCopies);
-        Assert.Equal(30 * Commands, answered);
+        Assert.InRange(afterSnapshot, Commands * ValueArrayBytes, (Commands * ValueArrayBytes) + NodeCopies);
+        Assert.Equal(35 * Commands, answered);
         GC.KeepAlive(snapshot);
 
-        long Allocated(byte[][] applied)
+        void Apply(int count)
         {
-            long before = GC.GetAllocatedBytesForCurrentThread();
-            foreach (byte[] batch in applied) Apply(batch);
-            return GC.GetAllocatedBytesForCurrentThread() - before;
-        }
-
-        void Apply(byte[] batch)
-        {
-            answers.Reset();
-            LogIndex next = group.State.LastApplied.Index.Next();
-            group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batch), answers);
-            answered += answers.Count;
+            for (int i = 0; i < count; i++)
+            {
+                answers.Reset();
+                LogIndex next = group.State.LastApplied.Index.Next();
+                group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batches.Dequeue()), answers);
+                answered += answers.Count;
+            }
         }
     }
 
@@ -47,20 +49,24 @@ public sealed class AllocationTests
         byte[] operation = Operation.Transaction([new("k"u8.ToArray(), null, new byte[256])], [new("k"u8.ToArray(), new byte[256])]);
         group.Write(session, 1, 1, Operation.Put(ColumnFamily.Default, "k"u8, new byte[256]));
         ulong sequence = 1;
-        byte[][] batches = [.. Enumerable.Range(0, 30).Select(_ =>
+        var batches = new Queue<byte[]>(Enumerable.Range(0, 30).Select(_ =>
         {
             var writer = new CommandBatchWriter();
             for (int i = 0; i < 64; i++) writer.Add(session, ++sequence, sequence > 100 ? sequence - 100 : 1, operation);
             return writer.ToArray();
-        })];
-        foreach (byte[] batch in batches[..20]) Apply(batch);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        foreach (byte[] batch in batches[20..]) Apply(batch);
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1000);
+        }));
+        ApplyTen();
+        Assert.InRange(Allocations.Of(ApplyTen), 0, 1000);
         Assert.Equal(1 + 1 + (30 * 64), group.State.LastVersion);
 
-        void Apply(byte[] batch) => group.State.Apply(
-            new LogEntry(new Term(1), group.State.LastApplied.Index.Next(), EntryKind.Command, batch), null);
+        void ApplyTen()
+        {
+            for (int i = 0; i < 10; i++)
+            {
+                LogIndex next = group.State.LastApplied.Index.Next();
+                group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batches.Dequeue()), null);
+            }
+        }
     }
 
     private static byte[] Batch(SessionId session, int before)

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
@@ -215,19 +216,23 @@ public sealed class SplitTests
     [InlineData(100_000)]
     public void A_split_costs_about_the_same_however_many_keys_there_are(int keys)
     {
-        TestGroup group = Filled(TestGroup.DescriptorOf("", ""));
-        for (int i = 0; i < keys; i++)
-            group.Write(TestGroup.SessionOf(1), (ulong)i + 2, (ulong)i + 2,
-                Operation.Put(ColumnFamily.Default, Bytes.Of($"key-{i:D8}"), [1]));
-        byte[] entry = Bytes.Batch(Operation.Split(group.State.Descriptor, group.State.MiddleKey(), Child,
-            ChildReplicas));
-        var answers = new AnswerBatchWriter();
-        var at = new LogEntry(new Term(1), group.State.LastApplied.Index.Next(), EntryKind.Command, entry);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        GroupStateSnapshot? child = group.State.Apply(at, answers);
+        GroupState? parent = null;
+        GroupStateSnapshot? child = null;
+        long allocated = Allocations.OfPrepared(() =>
+        {
+            TestGroup group = Filled(TestGroup.DescriptorOf("", ""));
+            for (int i = 0; i < keys; i++)
+                group.Write(TestGroup.SessionOf(1), (ulong)i + 2, (ulong)i + 2,
+                    Operation.Put(ColumnFamily.Default, Bytes.Of($"key-{i:D8}"), [1]));
+            parent = group.State;
+            byte[] entry = Bytes.Batch(Operation.Split(parent.Descriptor, parent.MiddleKey(), Child, ChildReplicas));
+            var answers = new AnswerBatchWriter();
+            var at = new LogEntry(new Term(1), parent.LastApplied.Index.Next(), EntryKind.Command, entry);
+            return () => child = parent.Apply(at, answers);
+        });
         // A split may allocate two tree nodes per level, and the tree has at most five levels.
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 1, 10 * (MapNode.NodeBytes + 1000));
-        Assert.Equal(keys + 1, group.State.KeyCount + GroupState.From(child!, default).KeyCount);
+        Assert.InRange(allocated, 1, 10 * (MapNode.NodeBytes + 1000));
+        Assert.Equal(keys + 1, parent!.KeyCount + GroupState.From(child!, default).KeyCount);
     }
 
     private static TestGroup Filled(GroupDescriptor descriptor)

@@ -1,3 +1,5 @@
+using Orleans.Raft.Testing;
+
 namespace Orleans.Raft.Core.Tests;
 
 public sealed class CodecTests
@@ -125,9 +127,8 @@ public sealed class CodecTests
             for (ulong changes = random.NextBelow(4) + 1; changes > 0; changes--)
                 body[random.NextBelow((ulong)body.Length)] = (byte)random.Next();
             if (random.NextBelow(3) == 0) body = body[..(int)random.NextBelow((ulong)body.Length)];
-            long before = GC.GetAllocatedBytesForCurrentThread();
             FrameStatus status = MessageReader.TryRead(body, out _, out RaftMessage? message);
-            long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+            long allocated = Allocations.Of(() => MessageReader.TryRead(body, out _, out _));
             Assert.True((status == FrameStatus.Ok) == (message is not null), $"seed {seed}");
             worst = Math.Max(worst, allocated - (40 * body.Length));
         }
@@ -146,10 +147,8 @@ public sealed class CodecTests
             [14, 1, 1, 1, 2, 7, 1, 1, 0, 2, 0, 0, 0, 0, .. huge]];
         foreach (byte[] body in bodies)
         {
-            long before = GC.GetAllocatedBytesForCurrentThread();
-            FrameStatus status = MessageReader.TryRead(body, out _, out _);
-            long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-            Assert.Equal(FrameStatus.Malformed, status);
+            Assert.Equal(FrameStatus.Malformed, MessageReader.TryRead(body, out _, out _));
+            long allocated = Allocations.Of(() => MessageReader.TryRead(body, out _, out _));
             Assert.True(allocated < 200, $"{allocated} bytes");
         }
     }
@@ -189,16 +188,13 @@ public sealed class CodecTests
             .Select(i => new LogEntry(T(1), I((ulong)i), EntryKind.Command, new byte[PayloadBytes]))];
         var append = new AppendEntries(T(1), EntryId.Zero, entries, I(0));
         var writer = new FrameWriter();
-        Write();
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        for (int i = 0; i < 10; i++) Write();
-        Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
+        Assert.Equal(0, Allocations.Of(() =>
+        {
+            for (int i = 0; i < 10; i++) Write();
+        }));
 
-        Read();
-        before = GC.GetAllocatedBytesForCurrentThread();
-        int read = Read();
-        long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        Assert.Equal(Count, read);
+        Assert.Equal(Count, Read());
+        long allocated = Allocations.Of(() => Read());
         long payloads = Count * (PayloadBytes + 24L);
         long array = Count * (long)System.Runtime.CompilerServices.Unsafe.SizeOf<LogEntry>();
         Assert.InRange(allocated - payloads - array, 0, 300);
