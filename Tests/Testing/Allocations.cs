@@ -1,3 +1,5 @@
+using Xunit;
+
 namespace Orleans.Raft.Testing;
 
 /// <summary>Counts the bytes that a piece of work allocates on the calling thread.</summary>
@@ -8,6 +10,9 @@ namespace Orleans.Raft.Testing;
 /// </remarks>
 public static class Allocations
 {
+    /// <summary>The runtime cannot explain more than this. The work must have filled a pool or a cache.</summary>
+    private const long FirstRunMostExtraBytes = 1 << 20;
+
     /// <summary>For work that can be repeated.</summary>
     public static long Of(Action work) => OfPrepared(() => work);
 
@@ -15,8 +20,13 @@ public static class Allocations
     /// <param name="prepare">Sets up one run and returns its work. What it allocates does not count.</param>
     public static long OfPrepared(Func<Action> prepare)
     {
-        prepare()();
-        Action work = prepare();
+        long first = Measure(prepare()), second = Measure(prepare());
+        Assert.True(first - second <= FirstRunMostExtraBytes, $"The runs allocated {first} and then {second} bytes.");
+        return second;
+    }
+
+    private static long Measure(Action work)
+    {
         long before = GC.GetAllocatedBytesForCurrentThread();
         work();
         return GC.GetAllocatedBytesForCurrentThread() - before;

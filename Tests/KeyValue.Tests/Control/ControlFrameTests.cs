@@ -136,8 +136,9 @@ public sealed class ControlFrameTests
         byte[] frame = ControlFrame.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
         // The number of groups is followed by four empty lists.
         frame = Repaired([.. frame[..^5], 0xff, 0xff, 0xff, 0x07, 0, 0, 0, 0]);
-        Assert.NotEqual(FrameStatus.Ok, ControlFrame.TryDecode(frame, out _, out _));
-        Assert.InRange(Allocations.Of(() => ControlFrame.TryDecode(frame, out _, out _)), 0, 10_000);
+        var status = FrameStatus.Ok;
+        Assert.InRange(Allocations.Of(() => status = ControlFrame.TryDecode(frame, out _, out _)), 0, 10_000);
+        Assert.NotEqual(FrameStatus.Ok, status);
     }
 
     [Fact]

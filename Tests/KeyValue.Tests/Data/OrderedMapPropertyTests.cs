@@ -184,11 +184,12 @@ public sealed class OrderedMapPropertyTests
         var map = new OrderedMap();
         for (int i = 0; i < 50_000; i++) map.Set(Bytes.Of($"{i:D5}"), [1]);
         long nodes = map.Nodes;
-        for (int round = 0; round < 1000; round++)
+        for (int round = 0; round < 2000; round++)
         {
+            byte[] key = Bytes.Of($"{random.Next(50_000):D5}");
             long allocated = Allocations.OfPrepared(() =>
             {
-                OrderedMap right = map.CutFrom(Bytes.Of($"{random.Next(50_000):D5}"));
+                OrderedMap right = map.CutFrom(key);
                 return () => map.Join(right, isAbove: true);
             });
             Assert.InRange(allocated, 1, 40 * MapNode.NodeBytes);

@@ -15,6 +15,7 @@ public sealed class AllocationTests
         SessionId session = group.Open();
         var answers = new AnswerBatchWriter();
         int answered = 0;
+        // Each measurement runs its five batches twice.
         var batches = new Queue<byte[]>(Enumerable.Range(0, 35).Select(i => Batch(session, i * Commands)));
         Apply(15);
         Assert.InRange(Allocations.Of(() => Apply(5)), 0, 1000);
@@ -56,7 +57,7 @@ public sealed class AllocationTests
             return writer.ToArray();
         }));
         ApplyTen();
-        Assert.InRange(Allocations.Of(ApplyTen), 0, 1000);
+        Assert.InRange(Allocations.Of(ApplyTen), 0, 1000); // Applies the other twenty.
         Assert.Equal(1 + 1 + (30 * 64), group.State.LastVersion);
 
         void ApplyTen()

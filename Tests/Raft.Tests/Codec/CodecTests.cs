@@ -127,8 +127,9 @@ public sealed class CodecTests
             for (ulong changes = random.NextBelow(4) + 1; changes > 0; changes--)
                 body[random.NextBelow((ulong)body.Length)] = (byte)random.Next();
             if (random.NextBelow(3) == 0) body = body[..(int)random.NextBelow((ulong)body.Length)];
-            FrameStatus status = MessageReader.TryRead(body, out _, out RaftMessage? message);
-            long allocated = Allocations.Of(() => MessageReader.TryRead(body, out _, out _));
+            var status = FrameStatus.Ok;
+            RaftMessage? message = null;
+            long allocated = Allocations.Of(() => status = MessageReader.TryRead(body, out _, out message));
             Assert.True((status == FrameStatus.Ok) == (message is not null), $"seed {seed}");
             worst = Math.Max(worst, allocated - (40 * body.Length));
         }
@@ -147,8 +148,9 @@ public sealed class CodecTests
             [14, 1, 1, 1, 2, 7, 1, 1, 0, 2, 0, 0, 0, 0, .. huge]];
         foreach (byte[] body in bodies)
         {
-            Assert.Equal(FrameStatus.Malformed, MessageReader.TryRead(body, out _, out _));
-            long allocated = Allocations.Of(() => MessageReader.TryRead(body, out _, out _));
+            var status = FrameStatus.Ok;
+            long allocated = Allocations.Of(() => status = MessageReader.TryRead(body, out _, out _));
+            Assert.Equal(FrameStatus.Malformed, status);
             Assert.True(allocated < 200, $"{allocated} bytes");
         }
     }
@@ -188,6 +190,7 @@ public sealed class CodecTests
             .Select(i => new LogEntry(T(1), I((ulong)i), EntryKind.Command, new byte[PayloadBytes]))];
         var append = new AppendEntries(T(1), EntryId.Zero, entries, I(0));
         var writer = new FrameWriter();
+        Write(); // Grows the writer's buffer.
         Assert.Equal(0, Allocations.Of(() =>
         {
             for (int i = 0; i < 10; i++) Write();
