@@ -10,7 +10,7 @@ namespace Orleans.Raft.Testing;
 /// </remarks>
 public static class Allocations
 {
-    /// <summary>The runtime cannot explain more than this. The work must have filled a pool or a cache.</summary>
+    /// <summary>If the first run exceeds the second by more than this, the work has filled a pool or a cache.</summary>
     private const long FirstRunMostExtraBytes = 1 << 20;
 
     /// <summary>For work that can be repeated.</summary>

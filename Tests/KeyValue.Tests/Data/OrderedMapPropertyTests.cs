@@ -181,16 +181,22 @@ public sealed class OrderedMapPropertyTests
     public void Repeated_cuts_and_joins_copy_few_nodes_and_do_not_bloat_the_tree()
     {
         var random = new Random(1);
-        var map = new OrderedMap();
-        for (int i = 0; i < 50_000; i++) map.Set(Bytes.Of($"{i:D5}"), [1]);
+        // The uncounted run uses a twin, because a second cut at the same key would find its leaf divided already.
+        OrderedMap twin = new(), map = new();
+        for (int i = 0; i < 50_000; i++)
+        {
+            twin.Set(Bytes.Of($"{i:D5}"), [1]);
+            map.Set(Bytes.Of($"{i:D5}"), [1]);
+        }
         long nodes = map.Nodes;
         for (int round = 0; round < 2000; round++)
         {
             byte[] key = Bytes.Of($"{random.Next(50_000):D5}");
+            var maps = new Queue<OrderedMap>([twin, map]);
             long allocated = Allocations.OfPrepared(() =>
             {
-                OrderedMap right = map.CutFrom(key);
-                return () => map.Join(right, isAbove: true);
+                OrderedMap left = maps.Dequeue(), right = left.CutFrom(key);
+                return () => left.Join(right, isAbove: true);
             });
             Assert.InRange(allocated, 1, 40 * MapNode.NodeBytes);
         }

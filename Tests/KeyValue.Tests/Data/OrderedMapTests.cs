@@ -112,8 +112,9 @@ public sealed class OrderedMapTests
     {
         var map = new OrderedMap();
         for (int i = 0; i < keys; i++) map.Set(BitConverter.GetBytes(i), []);
-        Assert.InRange(Allocations.Of(() => map.Snapshot()), 0, 200);
-        Assert.Equal(keys, map.Snapshot().Count);
+        var snapshots = new List<OrderedMapSnapshot>(capacity: 2);
+        Assert.InRange(Allocations.Of(() => snapshots.Add(map.Snapshot())), 0, 200);
+        Assert.Equal([keys, keys], snapshots.Select(snapshot => snapshot.Count));
     }
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class AllocationTests
         SessionId session = group.Open();
         var answers = new AnswerBatchWriter();
         int answered = 0;
-        // Each measurement runs its five batches twice.
+        // 15 batches warm up. Each measurement then applies five that do not count, and five that do.
         var batches = new Queue<byte[]>(Enumerable.Range(0, 35).Select(i => Batch(session, i * Commands)));
         Apply(15);
         Assert.InRange(Allocations.Of(() => Apply(5)), 0, 1000);
@@ -35,8 +35,7 @@ public sealed class AllocationTests
             for (int i = 0; i < count; i++)
             {
                 answers.Reset();
-                LogIndex next = group.State.LastApplied.Index.Next();
-                group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batches.Dequeue()), answers);
+                ApplyNext(group, batches, answers);
                 answered += answers.Count;
             }
         }
@@ -57,17 +56,19 @@ public sealed class AllocationTests
             return writer.ToArray();
         }));
         ApplyTen();
-        Assert.InRange(Allocations.Of(ApplyTen), 0, 1000); // Applies the other twenty.
+        Assert.InRange(Allocations.Of(ApplyTen), 0, 1000); // Applies twenty more, and counts the last ten.
         Assert.Equal(1 + 1 + (30 * 64), group.State.LastVersion);
 
         void ApplyTen()
         {
-            for (int i = 0; i < 10; i++)
-            {
-                LogIndex next = group.State.LastApplied.Index.Next();
-                group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batches.Dequeue()), null);
-            }
+            for (int i = 0; i < 10; i++) ApplyNext(group, batches, answers: null);
         }
+    }
+
+    private static void ApplyNext(TestGroup group, Queue<byte[]> batches, AnswerBatchWriter? answers)
+    {
+        LogIndex next = group.State.LastApplied.Index.Next();
+        group.State.Apply(new LogEntry(new Term(1), next, EntryKind.Command, batches.Dequeue()), answers);
     }
 
     private static byte[] Batch(SessionId session, int before)

@@ -196,8 +196,9 @@ public sealed class CodecTests
             for (int i = 0; i < 10; i++) Write();
         }));
 
-        Assert.Equal(Count, Read());
-        long allocated = Allocations.Of(() => Read());
+        int read = 0;
+        long allocated = Allocations.Of(() => read = Read());
+        Assert.Equal(Count, read);
         long payloads = Count * (PayloadBytes + 24L);
         long array = Count * (long)System.Runtime.CompilerServices.Unsafe.SizeOf<LogEntry>();
         Assert.InRange(allocated - payloads - array, 0, 300);
