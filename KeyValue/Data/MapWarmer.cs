@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Finds the rows of the next few commands together, and prefetches the memory that they will touch. Otherwise each
-/// write would wait for memory several times in turn. The write can then skip its own search of the tree. This only
-/// saves time, and never changes what a command does.
+/// Finds the rows of the next few commands together, and prefetches the memory that they will touch. A command is a
+/// write or a read. Otherwise each one would wait for memory several times in turn. A write can then skip its own
+/// search of the tree. This only saves time, and never changes what a command does.
 /// </summary>
 internal sealed class MapWarmer
 {
@@ -18,7 +18,7 @@ internal sealed class MapWarmer
     private int _count;
     private int _begun;
 
-    /// <summary>Whether an added command is still to be applied.</summary>
+    /// <summary>Whether an added command is still to be run.</summary>
     public bool HasNext => _begun < _count;
 
     /// <summary>The leaf for the current command's first key; empty if it is unknown.</summary>

@@ -31,8 +31,11 @@ public sealed partial class GroupState
         int answersStart = answers.Length;
         KeyLocks? locks = isStale || Faults.Has(FaultPoint.ReadPassesLock) ? null : Transactions.Locks;
         var reads = new ReadBatchReader(readBatch);
+        ReadBatchReader ahead = reads;
+        bool warms = Prefetch.IsSupported && reads.Count > 1;
         while (reads.MoveNext())
         {
+            if (warms) WarmNext(readBatch, ref ahead);
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
             else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
@@ -43,6 +46,24 @@ public sealed partial class GroupState
             else if (reads.WantsVersion) GetRow(reads.Family, reads.Key, answers);
             else Get(reads.Family, reads.Key, answers);
         }
+        _warmer.Clear();
+    }
+
+    /// <summary>Moves the warmer on to the next read, and refills it when it has run out.</summary>
+    /// <param name="ahead">Positioned before the first read that the warmer has not seen.</param>
+    private void WarmNext(ReadOnlySpan<byte> readBatch, ref ReadBatchReader ahead)
+    {
+        if (!_warmer.HasNext)
+        {
+            _warmer.Clear();
+            for (int i = 0; i < MapWarmer.Capacity && ahead.MoveNext(); i++)
+            {
+                if (ahead.IsScan) _warmer.AddKeyless();
+                else _warmer.Add(_families[(int)ahead.Family], readBatch, ahead.Key);
+            }
+            _warmer.FetchRows(readBatch);
+        }
+        _warmer.BeginNext();
     }
 
     private void Get(ColumnFamily family, ReadOnlySpan<byte> key, AnswerBatchWriter answers)
