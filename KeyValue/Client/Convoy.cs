@@ -1,9 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Synchronizes a client's write lanes (one queue per group), so that their batches are sent together. A caller that
-/// gets an answer from one group often writes to another group next. A lane that sent its next batch immediately would
-/// miss many of those writes, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
+/// Synchronizes a client's lanes of one kind (one queue per group), so that their batches are sent together. A caller
+/// that gets an answer from one group often calls another group next. A lane that sent its next batch immediately would
+/// miss many of those calls, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
 /// a lane waits until the lanes that sent at the same time have their replies too, but for at most twice its own
 /// round-trip time. A lane that misses this limit is left out for a while, longer each time, so that a slow group does
 /// not slow down the rest.

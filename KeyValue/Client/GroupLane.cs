@@ -30,7 +30,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private bool IsWrite => Kind == RequestKind.Write;
 
     /// <summary>Null while this lane sends its batches without waiting for other lanes.</summary>
-    private Convoy? Convoy => IsWrite && Client.WaitingCalls >= Convoy.LeastCalls ? Client.Convoy : null;
+    private Convoy? Convoy => Client.WaitingCalls >= Convoy.LeastCalls ? Client.ConvoyOf(Kind) : null;
 
     /// <summary>Why the last attempt did not succeed; for the message of a call that expires.</summary>
     protected string LastProblem { get; set; } = "not sent yet";

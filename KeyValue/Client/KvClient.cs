@@ -13,6 +13,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly long _startTimestamp;
     private readonly ITimer _sweeper;
+    private readonly Convoy? _writeConvoy;
+    private readonly Convoy? _readConvoy;
     private readonly Lock _lock = new();
     private readonly Dictionary<(GroupId Group, RequestKind Kind), GroupLane> _lanes = [];
     private SplitMix64 _random;
@@ -36,7 +38,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         _random = new SplitMix64(seed);
         _finisher = new TransactionFinisher(this, time);
         Coordinator = new TransactionCoordinator(this, _finisher);
-        if (connection.IsRemote) Convoy = new Convoy(time);
+        if (connection.IsRemote) (_writeConvoy, _readConvoy) = (new Convoy(time), new Convoy(time));
         _sweeper = time.CreateTimer(static client => ((KvClient)client!).Sweep(), this, SweepPeriod, SweepPeriod);
     }
 
@@ -45,9 +47,6 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     internal IStoreConnection Connection { get; }
 
     internal TaskScheduler Scheduler { get; }
-
-    /// <summary>Null if batches to different groups do not wait for each other.</summary>
-    internal Convoy? Convoy { get; }
 
     /// <summary>How many calls are queued or under way.</summary>
     internal int WaitingCalls => Volatile.Read(ref _queued);
@@ -208,9 +207,21 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         await FinishTransactionsAsync();
         _disposed = true;
         await _sweeper.DisposeAsync();
-        Convoy?.Dispose();
+        _writeConvoy?.Dispose();
+        _readConvoy?.Dispose();
         foreach (GroupLane lane in AllLanes()) lane.Sweep(TimeSpan.MaxValue);
     }
+
+    /// <summary>
+    /// The convoy of all lanes of one kind; null if they do not wait for each other. Reads have their own convoy, so
+    /// that they never wait for the flush of a write.
+    /// </summary>
+    internal Convoy? ConvoyOf(RequestKind kind) => kind switch
+    {
+        RequestKind.Write => _writeConvoy,
+        RequestKind.LinearizableRead => _readConvoy,
+        _ => null,
+    };
 
     internal Task BackOffAsync(int failures) => BackOffAsync(failures, TimeSpan.MaxValue);
 

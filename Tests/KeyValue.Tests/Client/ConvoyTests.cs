@@ -176,34 +176,63 @@ public sealed class ConvoyTests
     /// Tests through a client whether one group's next batch is sent while another group's batch is in flight.
     /// </summary>
     [Theory]
-    [InlineData(Convoy.LeastCalls, true, false)]
-    [InlineData(Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
-    [InlineData(Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
-    public void A_busy_client_sends_its_batches_to_several_groups_together(int writes, bool isRemote, bool leavesAlone)
+    [InlineData(Call.Put, Convoy.LeastCalls, true, false)]
+    [InlineData(Call.Get, Convoy.LeastCalls, true, false)]
+    [InlineData(Call.Put, Convoy.LeastCalls / 2 - 1, true, true)] // A client with few calls does not wait.
+    [InlineData(Call.Get, Convoy.LeastCalls / 2 - 1, true, true)]
+    [InlineData(Call.Put, Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
+    [InlineData(Call.Get, Convoy.LeastCalls, false, true)]
+    public void A_busy_client_sends_its_batches_to_several_groups_together(
+        Call call, int calls, bool isRemote, bool leavesAlone)
     {
         var client = new Held(isRemote);
-        List<Running<bool>> other = client.Write("z", writes);
-        List<Running<bool>> first = client.Write("A", writes);
-        List<Running<bool>> next = client.AnswerAndWrite("A", first, writes);
+        List<Running<bool>> other = client.Send(call, "z", calls);
+        List<Running<bool>> first = client.Send(call, "A", calls);
+        List<Running<bool>> next = client.AnswerAndSend(call, "A", first, calls);
         Assert.Equal(leavesAlone ? ["z", "A"] : ["z"], client.Away);
         client.Answer("z", other);
         client.Cluster.RunUntil(() => client.Away.SequenceEqual(["A"]), Milliseconds(1), "the next batch has left");
         client.Answer("A", next);
     }
 
-    /// <summary>A group without a leader must not hold up the others again and again.</summary>
-    [Fact]
-    public void No_lane_waits_for_a_group_that_refused_its_batch()
+    [Theory]
+    [InlineData(Call.Put, Call.Get)]
+    [InlineData(Call.Get, Call.Put)]
+    [InlineData(Call.Get, Call.StaleGet)]
+    [InlineData(Call.StaleGet, Call.Get)]
+    public void No_lane_waits_for_calls_of_another_kind(Call slow, Call fast)
     {
         var client = new Held(isRemote: true);
-        List<Running<bool>> refused = client.Write("z", Convoy.LeastCalls);
+        List<Running<bool>> other = client.Send(slow, "z", Convoy.LeastCalls);
+        List<Running<bool>> first = client.Send(fast, "A", Convoy.LeastCalls);
+        List<Running<bool>> next = client.AnswerAndSend(fast, "A", first, Convoy.LeastCalls);
+        Assert.Equal(["z", "A"], client.Away);
+        client.Answer("A", next);
+        client.Answer("z", other);
+    }
+
+    /// <summary>A group without a leader must not hold up the others again and again.</summary>
+    [Theory]
+    [InlineData(Call.Put)]
+    [InlineData(Call.Get)]
+    public void No_lane_waits_for_a_group_that_refused_its_batch(Call call)
+    {
+        var client = new Held(isRemote: true);
+        List<Running<bool>> refused = client.Send(call, "z", Convoy.LeastCalls);
         client.Refuse("z");
         client.Cluster.RunUntil(() => client.Away.SequenceEqual(["z"]), Seconds(1), "it is asked again");
-        List<Running<bool>> first = client.Write("A", Convoy.LeastCalls);
-        List<Running<bool>> next = client.AnswerAndWrite("A", first, Convoy.LeastCalls);
+        List<Running<bool>> first = client.Send(call, "A", Convoy.LeastCalls);
+        List<Running<bool>> next = client.AnswerAndSend(call, "A", first, Convoy.LeastCalls);
         Assert.Equal(["z", "A"], client.Away);
         client.Answer("A", next);
         client.Answer("z", refused);
+    }
+
+    public enum Call
+    {
+        Put,
+        Get,
+        StaleGet,
     }
 
     private static TimeSpan Milliseconds(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
@@ -256,9 +285,9 @@ public sealed class ConvoyTests
                 : GroupReply.Of(GroupReplyStatus.Unavailable);
         }
 
-        public List<Running<bool>> Write(string key, int count)
+        public List<Running<bool>> Send(Call call, string key, int count)
         {
-            List<Running<bool>> running = [.. Enumerable.Range(0, count).Select(_ => Begin(key))];
+            List<Running<bool>> running = [.. Enumerable.Range(0, count).Select(_ => Begin(call, key))];
             Cluster.Scheduler.RunUntilIdle();
             Assert.Contains(key, Away);
             return running;
@@ -267,14 +296,14 @@ public sealed class ConvoyTests
         public void Answer(string key, List<Running<bool>> running)
         {
             Release(key, serves: true);
-            Cluster.RunUntil(() => running.All(put => put.HasEnded), Seconds(1), $"the writes to {key} are answered");
-            Assert.All(running, put => Assert.Null(put.Failure));
+            Cluster.RunUntil(() => running.All(call => call.HasEnded), Seconds(1), $"the calls to {key} are answered");
+            Assert.All(running, call => Assert.Null(call.Failure));
         }
 
-        /// <summary>Begins the writes of the next batch, and then answers the current batch.</summary>
-        public List<Running<bool>> AnswerAndWrite(string key, List<Running<bool>> running, int count)
+        /// <summary>Begins the calls of the next batch, and then answers the current batch.</summary>
+        public List<Running<bool>> AnswerAndSend(Call call, string key, List<Running<bool>> running, int count)
         {
-            List<Running<bool>> next = [.. Enumerable.Range(0, count).Select(_ => Begin(key))];
+            List<Running<bool>> next = [.. Enumerable.Range(0, count).Select(_ => Begin(call, key))];
             Answer(key, running);
             Cluster.Scheduler.RunUntilIdle();
             return next;
@@ -282,7 +311,12 @@ public sealed class ConvoyTests
 
         public void Refuse(string key) => Release(key, serves: false);
 
-        private Running<bool> Begin(string key) => Cluster.Begin(() => _client.PutAsync(Bytes.Of(key), Bytes.Of("1")));
+        private Running<bool> Begin(Call call, string key) => Cluster.Begin(() => call switch
+        {
+            Call.Put => _client.PutAsync(Bytes.Of(key), Bytes.Of("1")),
+            Call.Get => _client.GetAsync(Bytes.Of(key)),
+            _ => _client.GetAsync(Bytes.Of(key), new ReadOptions { Consistency = Consistency.Stale }),
+        });
 
         private void Release(string key, bool serves)
         {
