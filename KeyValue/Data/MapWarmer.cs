@@ -3,10 +3,12 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Finds the rows of the next few commands together, and prefetches the memory that they will touch. A command is a
-/// write or a read. Otherwise each one would wait for memory several times in turn. A write can then skip its own
-/// search of the tree. This only saves time, and never changes what a command does.
+/// Finds the rows of the next few commands together, and prefetches the memory that they will touch. Otherwise each
+/// command would wait for memory several times in turn. This only saves time, and never changes what a command does.
 /// </summary>
+/// <remarks>
+/// Reads count as commands here. A read searches the tree again, now in the cache; a write can skip that search.
+/// </remarks>
 internal sealed class MapWarmer
 {
     /// <summary>With many more commands, the first rows would leave the cache before they are used.</summary>

@@ -26,6 +26,34 @@ public sealed class LongReadBatchTests
         Assert.Equal(expected.Select(Describe), Answer.All(answers.ToArray()).Select(Describe));
     }
 
+    /// <summary>Reads and writes share the prefetching, and only one replica of a group serves a read.</summary>
+    [Fact]
+    public void A_replica_that_serves_reads_keeps_the_same_state_as_one_that_serves_none()
+    {
+        TestGroup reader = new TestGroup().Raised(), other = new TestGroup().Raised();
+        SessionId session = reader.Open();
+        other.Open();
+        var random = new Random(1);
+        ulong sequence = 0;
+        for (int round = 0; round < 50; round++)
+        {
+            var reads = new ReadBatchWriter();
+            var entry = new CommandBatchWriter();
+            ulong first = sequence + 1;
+            for (int left = random.Next(1, 2 * MapWarmer.Capacity); left > 0; left--)
+            {
+                byte[] key = Bytes.Of($"{random.Next(Keys)}");
+                reads.AddGet(ColumnFamily.Default, key);
+                entry.Add(session, ++sequence, first, random.Next(3) == 0
+                    ? Operation.Delete(ColumnFamily.Default, key)
+                    : Operation.Put(ColumnFamily.Default, key, Bytes.Of($"{round:D2}")));
+            }
+            reader.State.Read(reads.ToArray(), new AnswerBatchWriter());
+            Assert.Equal(other.Apply(entry.ToArray()), reader.Apply(entry.ToArray()));
+        }
+        Assert.Equal(other.State.Snapshot().Digest(), reader.State.Snapshot().Digest());
+    }
+
     /// <summary>
     /// Adds a random read to the batch, and returns the answer that it gets alone. Its key may be missing, too large,
     /// outside the group's range or in an empty family.
