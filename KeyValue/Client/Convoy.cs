@@ -4,15 +4,18 @@ namespace Orleans.Raft.KeyValue;
 /// Synchronizes a client's lanes of one kind (one queue per group), so that their batches are sent together. A caller
 /// that gets an answer from one group often calls another group next. A lane that sent its next batch immediately would
 /// miss many of those calls, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
-/// a lane waits until the lanes that sent at the same time have their replies too, but for at most twice its own
-/// round-trip time. A lane that misses this limit is left out for a while, longer each time, so that a slow group does
-/// not slow down the rest.
+/// a lane waits until the lanes that sent at the same time have their replies too. The first lane to be answered sets
+/// the limit: twice its round-trip time, and at most <see cref="LongestWaitMilliseconds"/>. A lane that misses this
+/// limit is left out for a while, longer each time, so that a slow group does not slow down the rest.
 /// </summary>
 /// <remarks>Only a busy client does this. With few callers, waiting would cost time and save nothing.</remarks>
 internal sealed class Convoy : IDisposable
 {
     /// <summary>The minimum number of pending calls at which the client synchronizes its lanes.</summary>
     public const int LeastCalls = 32;
+
+    /// <summary>Without this limit, a slow group that is answered first would make fast groups wait long.</summary>
+    public const int LongestWaitMilliseconds = 50;
 
     /// <summary>
     /// The maximum number of batches that a late lane sends alone. The number starts at one and doubles each time the
@@ -97,7 +100,8 @@ internal sealed class Convoy : IDisposable
         _waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         // Timers count whole milliseconds, so a shorter wait would end at once.
         double limit = Math.Ceiling(2 * _time.GetElapsedTime(departed).TotalMilliseconds);
-        _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, limit)), Timeout.InfiniteTimeSpan);
+        limit = Math.Clamp(limit, 1, LongestWaitMilliseconds);
+        _timer.Change(TimeSpan.FromMilliseconds(limit), Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Releases the waiting lanes and starts the next convoy. The caller holds the lock.</summary>

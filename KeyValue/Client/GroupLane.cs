@@ -30,7 +30,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private bool IsWrite => Kind == RequestKind.Write;
 
     /// <summary>Null while this lane sends its batches without waiting for other lanes.</summary>
-    private Convoy? Convoy => Client.WaitingCalls >= Convoy.LeastCalls ? Client.ConvoyOf(Kind) : null;
+    private Convoy? Convoy => Client.ConvoyOf(Kind);
 
     /// <summary>Why the last attempt did not succeed; for the message of a call that expires.</summary>
     protected string LastProblem { get; set; } = "not sent yet";
@@ -76,6 +76,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     /// <returns>Null if the batch made progress; else how urgently to try again.</returns>
     protected abstract Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch);
 
+    /// <summary>Whether the reply to a batch may take far longer than those of other lanes.</summary>
+    protected virtual bool MayTakeLong(IReadOnlyList<PendingOperation> batch) => false;
+
     /// <summary>Sends the encoded batch to the group.</summary>
     protected Task<GroupReply> ExecuteAsync(byte[] encoded) => Client.Connection.ExecuteAsync(
         Group, new GroupRequest(Kind, encoded) { MayShareMessage = Client.WaitingCalls > _batch.Count });
@@ -120,8 +123,8 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private async Task<Retry?> SendAsync(int failures)
     {
         _together = Task.CompletedTask;
-        // Other lanes must not wait for a group that keeps failing.
-        if (Convoy is not { } convoy || failures > 0) return await AttemptAsync(_batch);
+        // Other lanes must not wait for a group that keeps failing, or for a batch that takes long.
+        if (Convoy is not { } convoy || failures > 0 || MayTakeLong(_batch)) return await AttemptAsync(_batch);
         convoy.Depart(this);
         bool succeeded = false;
         try

@@ -20,6 +20,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private SplitMix64 _random;
     private volatile StoreRoutes? _routes;
     private int _queued;
+    private int _queuedReads; // Only linearizable ones.
     private volatile bool _disposed;
 
     /// <param name="scheduler">Where the client's own work runs.</param>
@@ -213,13 +214,15 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>
-    /// The convoy of all lanes of one kind; null if they do not wait for each other. Reads have their own convoy, so
-    /// that they never wait for the flush of a write.
+    /// The convoy that the lanes of one kind should join now; null if they should not wait for each other. Reads have
+    /// their own convoy, because writes take longer. Lease and stale reads have none, because their callers have asked
+    /// for the quickest answer.
     /// </summary>
     internal Convoy? ConvoyOf(RequestKind kind) => kind switch
     {
-        RequestKind.Write => _writeConvoy,
-        RequestKind.LinearizableRead => _readConvoy,
+        // Calls of any kind count, because many readers also gain if a few writes share their flushes.
+        RequestKind.Write when WaitingCalls >= Convoy.LeastCalls => _writeConvoy,
+        RequestKind.LinearizableRead when Volatile.Read(ref _queuedReads) >= Convoy.LeastCalls => _readConvoy,
         _ => null,
     };
 
@@ -292,7 +295,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
             routes.Ranges.Find(key.Span).Group, RequestKind.Write, operation, deadline, expected, canMove: true, token);
 
     /// <summary>Hands an operation to its group's lane. If it throws, nothing was sent.</summary>
-    /// <inheritdoc cref="PendingOperation(KvClient, byte[], TimeSpan, AnswerStatus?, bool)"/>
+    /// <inheritdoc cref="PendingOperation(KvClient, RequestKind, byte[], TimeSpan, AnswerStatus?, bool)"/>
     private Task<OperationAnswer> Send(
         GroupId group, RequestKind kind, byte[] encoded, TimeSpan deadline, AnswerStatus? expected,
         bool canMove, CancellationToken token)
@@ -301,18 +304,23 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         if (Interlocked.Increment(ref _queued) > Options.MaxQueuedOperations)
         {
-            NoteEnded();
+            Interlocked.Decrement(ref _queued);
             throw new UnavailableException($"{Options.MaxQueuedOperations} calls are already pending in this client; "
                 + "nothing was sent. Send fewer at a time.");
         }
-        var operation = new PendingOperation(this, encoded, deadline, expected, canMove);
+        if (kind == RequestKind.LinearizableRead) Interlocked.Increment(ref _queuedReads);
+        var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove);
         operation.Observe(token);
         Enqueue(group, kind, operation);
         return operation.Task;
     }
 
     /// <summary>Records that a call has ended, which frees its place in the client's queue.</summary>
-    internal void NoteEnded() => Interlocked.Decrement(ref _queued);
+    internal void NoteEnded(RequestKind kind)
+    {
+        Interlocked.Decrement(ref _queued);
+        if (kind == RequestKind.LinearizableRead) Interlocked.Decrement(ref _queuedReads);
+    }
 
     private GroupLane LaneOf(GroupId group, RequestKind kind)
     {

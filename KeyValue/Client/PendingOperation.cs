@@ -6,6 +6,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     private CancellationTokenRegistration _cancellation;
 
     private readonly KvClient _client;
+    private readonly RequestKind _kind;
     private readonly AnswerStatus? _expected;
 
     /// <param name="encoded">An <see cref="Operation"/>, or a batch of one read; never changed.</param>
@@ -14,10 +15,12 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     /// <param name="canMove">
     /// Whether the operation follows its keys to another group. If false, the caller gets the WrongRange answer.
     /// </param>
-    public PendingOperation(KvClient client, byte[] encoded, TimeSpan deadline, AnswerStatus? expected, bool canMove)
+    public PendingOperation(
+        KvClient client, RequestKind kind, byte[] encoded, TimeSpan deadline, AnswerStatus? expected, bool canMove)
         : base(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         _client = client;
+        _kind = kind;
         _expected = expected;
         Encoded = encoded;
         Deadline = deadline;
@@ -92,7 +95,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     private void NoteEnded(bool endedNow)
     {
         if (!endedNow) return;
-        _client.NoteEnded();
+        _client.NoteEnded(_kind);
         _cancellation.Unregister();
     }
 

@@ -7,6 +7,10 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
 {
     private readonly ReadBatchWriter _writer = new();
 
+    // A scan's page can be as large as thousands of gets. Scans are the only reads that cannot move to another group.
+    protected override bool MayTakeLong(IReadOnlyList<PendingOperation> batch) =>
+        batch.Any(static operation => !operation.CanMove);
+
     protected override async Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch)
     {
         _writer.Reset();

@@ -39,6 +39,7 @@ public sealed class ConvoyTests
     [Theory]
     [InlineData(5.2, 11)] // The wait is rounded up to whole milliseconds.
     [InlineData(0.1, 1)]
+    [InlineData(300, Convoy.LongestWaitMilliseconds)]
     public void A_lane_waits_at_most_twice_its_own_round_trip(double away, double wait)
     {
         Depart("a", "b");
@@ -99,7 +100,7 @@ public sealed class ConvoyTests
         Assert.True(b.IsCompleted);
     }
 
-    /// <summary>In any order of events, every lane continues after at most twice the longest round trip.</summary>
+    /// <summary>In any order of events, every lane continues within the longest wait.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -127,7 +128,7 @@ public sealed class ConvoyTests
         }))];
         for (int step = 0; step < 100_000 && lanes.Any(lane => !lane.IsCompleted); step++) time.Advance(Milliseconds(1));
         Assert.Equal(6 * 200, trips);
-        Assert.InRange(longest, Milliseconds(5), Milliseconds(101));
+        Assert.InRange(longest, Milliseconds(5), Milliseconds(Convoy.LongestWaitMilliseconds + 1));
     }
 
     [Fact]
@@ -182,6 +183,9 @@ public sealed class ConvoyTests
     [InlineData(Call.Get, Convoy.LeastCalls / 2 - 1, true, true)]
     [InlineData(Call.Put, Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
     [InlineData(Call.Get, Convoy.LeastCalls, false, true)]
+    [InlineData(Call.Scan, Convoy.LeastCalls, true, true)] // Nor do these kinds of reads.
+    [InlineData(Call.LeaseGet, Convoy.LeastCalls, true, true)]
+    [InlineData(Call.StaleGet, Convoy.LeastCalls, true, true)]
     public void A_busy_client_sends_its_batches_to_several_groups_together(
         Call call, int calls, bool isRemote, bool leavesAlone)
     {
@@ -198,8 +202,7 @@ public sealed class ConvoyTests
     [Theory]
     [InlineData(Call.Put, Call.Get)]
     [InlineData(Call.Get, Call.Put)]
-    [InlineData(Call.Get, Call.StaleGet)]
-    [InlineData(Call.StaleGet, Call.Get)]
+    [InlineData(Call.Scan, Call.Get)]
     public void No_lane_waits_for_calls_of_another_kind(Call slow, Call fast)
     {
         var client = new Held(isRemote: true);
@@ -209,6 +212,22 @@ public sealed class ConvoyTests
         Assert.Equal(["z", "A"], client.Away);
         client.Answer("A", next);
         client.Answer("z", other);
+    }
+
+    [Theory]
+    [InlineData(Call.Put, Call.Get, true)]
+    [InlineData(Call.Get, Call.Put, false)]
+    public void Many_reads_make_a_few_writes_wait_for_each_other_but_not_the_reverse(
+        Call many, Call few, bool leavesAlone)
+    {
+        var client = new Held(isRemote: true);
+        // Calls that have ended must no longer count.
+        client.Answer("z", client.Send(few, "z", Convoy.LeastCalls));
+        client.Cluster.Scheduler.RunUntilIdle();
+        client.Send(many, "z", Convoy.LeastCalls);
+        client.Send(few, "z", 1);
+        client.AnswerAndSend(few, "A", client.Send(few, "A", 1), 1);
+        Assert.Equal(leavesAlone ? ["z", "z", "A"] : ["z", "z"], client.Away);
     }
 
     /// <summary>A group without a leader must not hold up the others again and again.</summary>
@@ -232,6 +251,8 @@ public sealed class ConvoyTests
     {
         Put,
         Get,
+        Scan,
+        LeaseGet,
         StaleGet,
     }
 
@@ -315,6 +336,8 @@ public sealed class ConvoyTests
         {
             Call.Put => _client.PutAsync(Bytes.Of(key), Bytes.Of("1")),
             Call.Get => _client.GetAsync(Bytes.Of(key)),
+            Call.Scan => _client.ScanAsync(Bytes.Of(key), Bytes.Of(key + "0")).CountAsync().AsTask(),
+            Call.LeaseGet => _client.GetAsync(Bytes.Of(key), new ReadOptions { Consistency = Consistency.Lease }),
             _ => _client.GetAsync(Bytes.Of(key), new ReadOptions { Consistency = Consistency.Stale }),
         });
 
