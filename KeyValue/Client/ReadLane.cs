@@ -6,10 +6,11 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind) : GroupLane(client, group, kind)
 {
     private readonly ReadBatchWriter _writer = new();
+    private int _lastReplyBytes;
 
-    // A scan's page can be as large as thousands of gets. Scans are the only reads that cannot move to another group.
+    // Large replies take long. Expect one if the last reply was large, or for a scan, the only read that cannot move.
     protected override bool MayTakeLong(IReadOnlyList<PendingOperation> batch) =>
-        batch.Any(static operation => !operation.CanMove);
+        _lastReplyBytes >= Client.Options.MaxBatchBytes || batch.Any(static operation => !operation.CanMove);
 
     protected override async Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch)
     {
@@ -18,6 +19,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
         PendingOperation[] sent = [.. batch];
 
         GroupReply reply = await ExecuteAsync(_writer.ToArray());
+        _lastReplyBytes = reply.Answers.Length;
         if (reply.Status == GroupReplyStatus.Malformed)
         {
             foreach (PendingOperation operation in sent)

@@ -230,6 +230,18 @@ public sealed class ConvoyTests
         Assert.Equal(leavesAlone ? ["z", "z", "A"] : ["z", "z"], client.Away);
     }
 
+    [Theory]
+    [InlineData(1 << 10, false)]
+    [InlineData(16 << 10, true)]
+    public void No_lane_waits_for_a_group_whose_last_reply_was_large(int valueBytes, bool leavesAlone)
+    {
+        var client = new Held(isRemote: true, valueBytes);
+        client.Answer("z", client.Send(Call.Get, "z", Convoy.LeastCalls));
+        client.Send(Call.Get, "z", Convoy.LeastCalls);
+        client.AnswerAndSend(Call.Get, "A", client.Send(Call.Get, "A", 1), 1);
+        Assert.Equal(leavesAlone ? ["z", "A"] : ["z"], client.Away);
+    }
+
     /// <summary>A group without a leader must not hold up the others again and again.</summary>
     [Theory]
     [InlineData(Call.Put)]
@@ -274,14 +286,15 @@ public sealed class ConvoyTests
         private readonly KvClient _client;
         private bool _holds;
 
-        public Held(bool isRemote)
+        public Held(bool isRemote, int valueBytes = 1)
         {
             IsRemote = isRemote;
             _client = new KvClient(this, Cluster.Time, Cluster.Scheduler, new KvClientOptions(), seed: 1);
             foreach (string key in new[] { "A", "z" })
             {
                 _keys[Cluster.Run(() => Cluster.GetRoutesAsync().AsTask())!.Ranges.Find(Bytes.Of(key)).Group] = key;
-                Cluster.Put(_client, key, "0"); // The first write of each group opens its session.
+                // The first write of each group opens its session.
+                Cluster.Put(_client, key, new string('0', valueBytes));
             }
             Assert.Equal(2, _keys.Count);
             _holds = true;
