@@ -32,7 +32,11 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
             LastProblem = Describe(reply);
             return RetryAfter(reply);
         }
+        return Distribute(sent, reply);
+    }
 
+    private Retry? Distribute(PendingOperation[] sent, in GroupReply reply)
+    {
         OperationAnswer[] answers = OperationAnswer.ReadAll(reply.Answers.Span);
         Invariant.Require(answers.Length == sent.Length,
             $"{Group} gave {answers.Length} answers to {sent.Length} reads");
