@@ -14,7 +14,10 @@ internal sealed class Convoy : IDisposable
     /// <summary>The minimum number of pending calls at which the client synchronizes its lanes.</summary>
     public const int LeastCalls = 32;
 
-    /// <summary>Without this limit, a slow group that is answered first would make fast groups wait long.</summary>
+    /// <summary>
+    /// The longest time that a lane waits for the others. Without it, a slow lane that is answered first would make
+    /// fast lanes wait for twice its round-trip time.
+    /// </summary>
     public const int LongestWaitMilliseconds = 50;
 
     /// <summary>

@@ -20,7 +20,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private SplitMix64 _random;
     private volatile StoreRoutes? _routes;
     private int _queued;
-    private int _queuedReads; // Only linearizable ones.
+    private int _queuedReads; // How many of the queued calls are linearizable reads.
     private volatile bool _disposed;
 
     /// <param name="scheduler">Where the client's own work runs.</param>
@@ -220,7 +220,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// </summary>
     internal Convoy? ConvoyOf(RequestKind kind) => kind switch
     {
-        // Calls of any kind count, because many readers also gain if a few writes share their flushes.
+        // Pending reads count here too. If a few writes share their flushes, the silos have more time for the reads.
         RequestKind.Write when WaitingCalls >= Convoy.LeastCalls => _writeConvoy,
         RequestKind.LinearizableRead when Volatile.Read(ref _queuedReads) >= Convoy.LeastCalls => _readConvoy,
         _ => null,

@@ -8,7 +8,8 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
     private readonly ReadBatchWriter _writer = new();
     private int _lastReplyBytes;
 
-    // Large replies take long. Expect one if the last reply was large, or for a scan, the only read that cannot move.
+    // A large reply takes long. The lane expects one if its last reply was large, or if the batch holds a scan. Among
+    // reads, only a scan has CanMove set to false.
     protected override bool MayTakeLong(IReadOnlyList<PendingOperation> batch) =>
         _lastReplyBytes >= Client.Options.MaxBatchBytes || batch.Any(static operation => !operation.CanMove);
 

@@ -183,7 +183,7 @@ public sealed class ConvoyTests
     [InlineData(Call.Get, Convoy.LeastCalls / 2 - 1, true, true)]
     [InlineData(Call.Put, Convoy.LeastCalls, false, true)] // Batches within one process do not wait.
     [InlineData(Call.Get, Convoy.LeastCalls, false, true)]
-    [InlineData(Call.Scan, Convoy.LeastCalls, true, true)] // Nor do these kinds of reads.
+    [InlineData(Call.Scan, Convoy.LeastCalls, true, true)] // Scans, lease reads and stale reads form no convoy.
     [InlineData(Call.LeaseGet, Convoy.LeastCalls, true, true)]
     [InlineData(Call.StaleGet, Convoy.LeastCalls, true, true)]
     public void A_busy_client_sends_its_batches_to_several_groups_together(
