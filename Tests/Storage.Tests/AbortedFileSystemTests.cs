@@ -117,6 +117,10 @@ internal sealed class Ext4FileSystem : IAsyncDisposable
     public async Task RemountAsync()
     {
         await RunAsync("umount", Folder);
+        // Another test may have made a mount namespace, which keeps the aborted file system alive. Mounting the same
+        // file would return that file system again, so replace the file with a copy.
+        File.Copy(Image, Image + ".copy");
+        File.Move(Image + ".copy", Image, overwrite: true);
         await MountImageAsync();
     }
 
