@@ -10,6 +10,20 @@ public sealed partial class Replica
 
     internal bool IsStalled => _storageWatch.Stall is not null;
 
+    /// <summary>
+    /// Says which leader this replica follows, for a caller who checks a <see cref="LeaderClaim"/>. Null if it follows
+    /// none, if its node was removed, or if another instance of this replica may have voted since.
+    /// </summary>
+    /// <remarks>
+    /// The summary is recent enough. A replica votes only after its new term is on disk. It learns of that in a later
+    /// turn, so the summary already shows the new term.
+    /// </remarks>
+    public Witness? Testify() => _summary is { Role: Role.Follower, LeaderId.IsNone: false } summary
+        && (Storage.IsCurrent || Faults.Has(FaultPoint.FencedReplicaTestifies))
+        && !Host.Storage.NeedsConfirming && !Host.IsDismissed
+            ? new Witness(Id, summary.Term, summary.LeaderId)
+            : null;
+
     /// <summary>Keeps the group from falling silent for a while, as any request does.</summary>
     internal void KeepAwake() => Silence.NoteAsked();
 
@@ -17,7 +31,7 @@ public sealed partial class Replica
 
     internal void Answer(RequestInput request, GroupReply reply)
     {
-        if (request.TryComplete(reply)) _inbox.Release(request.Request);
+        if (request.TryComplete(reply with { Claim = request.Claim })) _inbox.Release(request.Request);
     }
 
     /// <summary>

@@ -301,7 +301,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         // another index or descriptor.
         bool isCurrent = old.StateAt == State.LastApplied && ReferenceEquals(old.Descriptor, State.Descriptor)
             && old.Applied == Core.LastApplied && old.Commit == Core.CommitIndex && old.LogBytes == Core.LogBytes
-            && old.Role == Core.Role && old.Term == Core.Term && old.Leader == LeaderNode
+            && old.Role == Core.Role && old.Term == Core.Term && old.Leader == LeaderNode && old.LeaderId == Core.Leader
             && old.RefusedMessages == Core.RefusedMessages + _members.Misplaced;
         if (!isCurrent) _summary = Summarize();
     }
@@ -311,12 +311,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
-        Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes);
+        Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes, Core.Leader);
 
     /// <summary>The replica's state at the end of its last turn, for other threads to read.</summary>
     internal sealed record ReplicaSummary(Role Role, Term Term, LogIndex Commit, LogIndex Applied, NodeName? Leader,
         GroupDescriptor Descriptor, long MemoryBytes, long KeyValueBytes, long LogBytes, long RefusedMessages,
-        MergeState Merges, EntryId StateAt, long SnapshotBytes);
+        MergeState Merges, EntryId StateAt, long SnapshotBytes, ReplicaId LeaderId);
 }
 
 /// <summary>The result of <see cref="Replica.DigestAsync"/>.</summary>

@@ -117,6 +117,9 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
     /// <summary>For a write, the log entry that holds it.</summary>
     public EntryId Entry { get; set; }
 
+    /// <summary>For a read that skips the ReadIndex round, the claim that its reply must carry.</summary>
+    public LeaderClaim? Claim { get; set; }
+
     public Task<GroupReply> Reply => _reply.Task;
 
     public override void Apply(Replica replica) => replica.OnRequest(this);

@@ -4,7 +4,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Pending linearizable reads. They wait first for a read index (Raft §8), then until that index is applied. All reads
-/// of one turn share one index. Used only within the replica's turn.
+/// of one turn share one index. A read whose caller has witnesses needs no round: its index is the leader's commit
+/// index. Used only within the replica's turn.
 /// </summary>
 internal sealed class WaitingReads(Replica replica)
 {
@@ -13,9 +14,38 @@ internal sealed class WaitingReads(Replica replica)
     private readonly List<(LogIndex Index, TimeSpan Since, RequestInput Request)> _forApply = [];
     private ulong _lastId;
 
+    // The last claim, and the configuration that it was made in. It is used again until either changes.
+    private (LeaderClaim Claim, Configuration Configuration)? _claimed;
+
     public bool IsEmpty => _thisTurn.Count == 0 && _forIndex.Count == 0 && _forApply.Count == 0;
 
-    public void Add(RequestInput request) => _thisTurn.Add(request);
+    public void Add(RequestInput request)
+    {
+        if (request.Request is { AcceptsClaim: true, Kind: RequestKind.LinearizableRead } && MayClaim)
+        {
+            request.Claim = Claim();
+            _forApply.Add((replica.Core.CommitIndex, replica.Now, request));
+        }
+        else _thisTurn.Add(request);
+    }
+
+    // A claim names one set of voters, and a joint configuration has two. A silent group needs the round to wake up.
+    // Like a lease, a claim is also ruled out by storage that is stalled, or that another process can open.
+    private bool MayClaim =>
+        replica.Core is { LeadsAndKnowsCommitIndex: true, IsSilent: false, Configuration.IsJoint: false }
+        && !replica.IsStalled && !replica.Host.Storage.NeedsConfirming;
+
+    private LeaderClaim Claim()
+    {
+        RaftNode core = replica.Core;
+        if (_claimed is not { } old || old.Claim.Term != core.Term
+            || !ReferenceEquals(old.Configuration, core.Configuration))
+        {
+            ReplicaId[] voters = [.. core.Configuration.Voters.Select(voter => voter.Id)];
+            _claimed = (new LeaderClaim(core.Term, core.Id, voters), core.Configuration);
+        }
+        return _claimed.Value.Claim;
+    }
 
     /// <summary>Asks the core for an index for all reads of this turn.</summary>
     public void RequestIndex()

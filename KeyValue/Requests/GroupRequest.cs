@@ -47,6 +47,12 @@ public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte
 {
     /// <summary>Whether the client has other calls, whose batches may share a message with this one.</summary>
     public bool MayShareMessage { get; init; }
+
+    /// <summary>
+    /// Lets a leader answer a linearizable read with a <see cref="GroupReply.Claim"/> instead of a ReadIndex round.
+    /// Only a caller that checks the claim may set this. It is not passed on to other nodes.
+    /// </summary>
+    public bool AcceptsClaim { get; init; }
 }
 
 /// <summary>The outcome of a <see cref="GroupRequest"/> as a whole.</summary>
@@ -91,6 +97,9 @@ public enum GroupReplyStatus : byte
 public readonly record struct GroupReply(
     GroupReplyStatus Status, ReadOnlyMemory<byte> Answers, NodeName? LeaderHint = null, string? Reason = null)
 {
+    /// <summary>What witnesses must confirm before the answers are used; null if nothing.</summary>
+    public LeaderClaim? Claim { get; init; }
+
     public static GroupReply Of(GroupReplyStatus status, NodeName? leaderHint = null, string? reason = null) =>
         new(status, default, leaderHint, reason);
 

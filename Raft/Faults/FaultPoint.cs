@@ -311,6 +311,12 @@ internal enum FaultPoint
     ReadServedAfterSteppingDown,
 
     /// <summary>
+    /// A replica whose storage was opened again still testifies for the leader that it knew. Breaks: only the current
+    /// instance of a replica is a witness.
+    /// </summary>
+    FencedReplicaTestifies,
+
+    /// <summary>
     /// A replica whose storage was opened elsewhere confirms read rounds. Breaks: a replica confirms a round only after
     /// checking, during that round, that it still owns its storage.
     /// </summary>

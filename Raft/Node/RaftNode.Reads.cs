@@ -48,10 +48,14 @@ public sealed partial class RaftNode
             && (_now - start < _options.ElectionTimeout - _options.LeaseDriftMargin || outlives);
     }
 
-    // Raft §8: before its first commit a leader does not know how far the log was committed.
-    private bool IsReadRoundDue =>
-        Role == Role.Leader && _leading.Reads.NeedsRound
-        && (CommitIndex >= _leading.NoOpIndex || _faults.Has(FaultPoint.ReadIndexBeforeNoOp));
+    /// <summary>
+    /// Whether this replica leads and has committed an entry of its own term. Before that, a leader does not know how
+    /// far the log was committed (Raft §8).
+    /// </summary>
+    public bool LeadsAndKnowsCommitIndex =>
+        Role == Role.Leader && (CommitIndex >= _leading.NoOpIndex || _faults.Has(FaultPoint.ReadIndexBeforeNoOp));
+
+    private bool IsReadRoundDue => LeadsAndKnowsCommitIndex && _leading.Reads.NeedsRound;
 
     private void HandleReadIndexRequest(ReplicaId from, ReadIndexRequest request)
     {

@@ -72,6 +72,7 @@ public sealed class Simulation
         };
         _cluster.ClientLoss = _random.NextDouble() * 0.01;
         _cluster.ReadsAnywhere = _random.NextDouble() * 0.5;
+        _cluster.ReadsWithWitnesses = 0.5;
         _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers);
         _processes = new ClientProcesses(_cluster);
         _transactions = new TransactionClients(_cluster, _workload);

@@ -251,7 +251,7 @@ public sealed partial class StoreCluster : IStoreConnection
     /// <summary>Share of reads that go to any replica of the group instead of its leader, 0 to 1.</summary>
     public double ReadsAnywhere { get; set; }
 
-    private async Task<GroupReply> AttemptAsync(NodeName node, GroupId group, GroupRequest request)
+    private async Task<GroupReply> SendAsync(NodeName node, GroupId group, GroupRequest request)
     {
         if (_random.NextDouble() < ClientLoss)
         {

@@ -29,6 +29,24 @@ public sealed class StoreMutations
     });
 
     [Fact]
+    public void Detects_a_fenced_replica_that_is_a_witness() => Mutation.IsFound(
+        FaultPoint.FencedReplicaTestifies, "a linearizable read gave 'old'", faults =>
+    {
+        StoreCluster cluster = Start(faults);
+        cluster.Put(cluster.CreateClient(), "k", "old");
+        (NodeName old, NodeName target) = (cluster.Leader(), cluster.Followers()[0]);
+        Replica fenced = cluster.ReplicaOn(target), successor = cluster.Reopen(target);
+        cluster.RunFor(Seconds(1));
+        // The old leader never hears that its successor was elected.
+        cluster.Network.Filter = (_, to, _) => to != old;
+        cluster.Run(() => cluster.ReplicaOn(old).TransferLeadershipAsync(target));
+        cluster.RunUntil(() => successor.Leader == target, Seconds(5), $"{target} leads");
+        cluster.Execute(successor, PutOf(cluster.OpenSession(successor, 60_000), 1, "k", "new"));
+        GroupReply reply = cluster.Execute(cluster.ReplicaOn(old), ReadOf("k") with { AcceptsClaim = true });
+        if (fenced.Testify() is { } witness && reply.Claim!.IsConfirmedBy([witness])) RequireNew(reply);
+    });
+
+    [Fact]
     public void Detects_a_fenced_replica_that_confirms_a_read_round() => Mutation.IsFound(
         FaultPoint.RoundConfirmedByTheReplaced, "served by a leader whose storage was opened elsewhere", faults =>
     {
