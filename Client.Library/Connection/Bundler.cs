@@ -9,7 +9,12 @@ namespace Orleans.Raft.Client;
 /// for a timer. Thread-safe.
 /// </summary>
 /// <param name="send">Sends batches that have the same grain key and kind, and gives each its reply.</param>
-internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler)
+/// <param name="findWitnesses">
+/// Gets the bundles of linearizable reads that leave together. If it returns null, they are sent like other bundles.
+/// </param>
+internal sealed class Bundler(
+    Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler,
+    Func<IReadOnlyList<IReadOnlyList<WaitingBatch>>, WitnessedReads?>? findWitnesses = null)
 {
     /// <summary>A bundle is closed when it has this many bytes or batches.</summary>
     internal const int FullBytes = 256 << 10;
@@ -49,10 +54,15 @@ internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, Task
             }
             await Task.Yield();
         }
-        foreach (IEnumerable<WaitingBatch> batches in leaving.GroupBy(static batch => batch.Way)) Divide(batches);
+        List<List<WaitingBatch>> bundles = [.. leaving.GroupBy(static batch => batch.Way).SelectMany(Divide)];
+        var reads = new Lazy<WitnessedReads?>(() => findWitnesses?.Invoke(bundles.FindAll(HoldsLinearizableReads)));
+        foreach (List<WaitingBatch> bundle in bundles) _ = SendOrFailAsync(bundle, reads);
     }
 
-    private void Divide(IEnumerable<WaitingBatch> batches)
+    private static bool HoldsLinearizableReads(List<WaitingBatch> bundle) =>
+        bundle[0].Way.Kind == RequestKind.LinearizableRead;
+
+    private static IEnumerable<List<WaitingBatch>> Divide(IEnumerable<WaitingBatch> batches)
     {
         List<WaitingBatch> bundle = [];
         int bytes = 0;
@@ -60,20 +70,21 @@ internal sealed class Bundler(Func<IReadOnlyList<WaitingBatch>, Task> send, Task
         {
             if (bytes >= FullBytes || bundle.Count == FullBatches)
             {
-                _ = SendOrFailAsync(bundle);
+                yield return bundle;
                 (bundle, bytes) = ([], 0);
             }
             bundle.Add(batch);
             bytes += batch.Request.Batch.Length;
         }
-        _ = SendOrFailAsync(bundle);
+        yield return bundle;
     }
 
-    private async Task SendOrFailAsync(List<WaitingBatch> bundle)
+    private async Task SendOrFailAsync(List<WaitingBatch> bundle, Lazy<WitnessedReads?> reads)
     {
         try
         {
-            await send(bundle);
+            if (HoldsLinearizableReads(bundle) && reads.Value is { } witnessed) await witnessed.SendAsync(bundle);
+            else await send(bundle);
         }
 #pragma warning disable CA1031 // Every exception is passed to the callers.
         catch (Exception failure)

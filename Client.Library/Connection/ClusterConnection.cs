@@ -20,6 +20,7 @@ internal sealed class ClusterConnection : IStoreConnection
     private readonly ILogger _logger;
     private readonly GatewayCalls _calls;
     private readonly Bundler _bundler;
+    private readonly WitnessPlanner _planner;
     private int _routerKey;
 
     public ClusterConnection(
@@ -29,7 +30,8 @@ internal sealed class ClusterConnection : IStoreConnection
         _attemptTimeout = options.Value.AttemptTimeout;
         _logger = logger;
         _calls = new GatewayCalls(cluster, _keys, _attemptTimeout, logger);
-        _bundler = new Bundler(_calls.SendAsync, TaskScheduler.Default);
+        _planner = new WitnessPlanner(_keys, _calls, TimeProvider.System);
+        _bundler = new Bundler(_calls.SendAsync, TaskScheduler.Default, _planner.Plan);
     }
 
     public bool IsRemote => true;
@@ -68,10 +70,10 @@ internal sealed class ClusterConnection : IStoreConnection
     }
 
     /// <returns>The version of the new routes; null if nothing changed for some seconds.</returns>
-    private static async Task<Guid?> FollowOnceAsync(IRouterGrain router, Guid seen, Action<StoreRoutes> changed)
+    private async Task<Guid?> FollowOnceAsync(IRouterGrain router, Guid seen, Action<StoreRoutes> changed)
     {
         if (await router.WaitForRoutes(seen) is not { } message) return null;
-        if (Decode(message) is { } routes) changed(routes);
+        if (DecodeAndLearn(message) is { } routes) changed(routes);
         return message.Version;
     }
 
@@ -86,11 +88,18 @@ internal sealed class ClusterConnection : IStoreConnection
     /// An Orleans client that is not connected yet throws synchronously. This wrapper turns the exception into a
     /// faulted task.
     /// </summary>
-    private static async Task<StoreRoutes?> AskAsync(IRouterGrain router) => Decode(await router.GetRoutes());
+    private async Task<StoreRoutes?> AskAsync(IRouterGrain router) => DecodeAndLearn(await router.GetRoutes());
 
     /// <summary>Returns a different router grain each time, so that calls can go through different gateways.</summary>
     private IRouterGrain NextRouter() =>
         _cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _routerKey) & (Routers - 1));
+
+    private StoreRoutes? DecodeAndLearn(RoutesMessage message)
+    {
+        StoreRoutes? routes = Decode(message);
+        if (routes is not null) _planner.Learn(routes.Ranges);
+        return routes;
+    }
 
     private static StoreRoutes? Decode(RoutesMessage message) => message.Limits is { } limits
         ? new StoreRoutes(new RangeMap([.. message.Groups.Select(group => GroupDescriptor.Decode(group))])

@@ -10,9 +10,11 @@ namespace Orleans.Raft.Client;
 /// leaders are. Thread-safe.
 /// </summary>
 internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeSpan attemptTimeout, ILogger logger)
+    : IWitnessCalls
 {
     private readonly IKvGrain?[] _grains = new IKvGrain?[GatewayKeys.Keys];
     private readonly IBundleGrain?[] _bundleGrains = new IBundleGrain?[GatewayKeys.Keys];
+    private readonly IWitnessGrain?[] _witnessGrains = new IWitnessGrain?[GatewayKeys.Keys];
 
     public Task<GroupReply> SendAsync(int key, GroupId group, GroupRequest request) =>
         ReceiveAsync(key, group, GrainOf(key).Execute(group.Value, (byte)request.Kind, Payload.Of(request.Batch)));
@@ -23,29 +25,38 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
         (int key, RequestKind kind) = batches[0].Way;
         if (batches is [var only])
         {
-            only.SetResult(await SendAsync(key, only.Group, only.Request));
+            await SendAloneAsync(only);
             return;
         }
-        IBundleGrain grain = _bundleGrains[key] ??= GrainOf(key).AsReference<IBundleGrain>();
-        Task<BundleReplyMessage> call = grain.ExecuteMany((byte)kind,
-            [.. batches.Select(static batch => batch.Group.Value)],
-            [.. batches.Select(static batch => Payload.Of(batch.Request.Batch))]);
-        await EndAsync(call);
-        if (!call.IsCompletedSuccessfully)
-        {
-            foreach (WaitingBatch batch in batches) batch.SetResult(Fail(call, key, batch.Group));
-            return;
-        }
-        BundleReplyMessage reply = await call;
-        List<Task> late = [];
+        Task<BundleReplyMessage> call =
+            BundleGrainOf(key).ExecuteMany((byte)kind, GroupsOf(batches), PayloadsOf(batches));
+        if (await ReceiveAsync(batches, call) is not { } reply) return;
+        Task late = CollectLateAsync(batches, reply.Answers, reply.Ticket);
         for (int i = 0; i < batches.Count; i++)
-        {
-            keys.NoteBundled(batches[i].Group.Value, wasLate: reply.Answers[i] is null);
             if (reply.Answers[i] is { } answers) batches[i].SetResult(new(GroupReplyStatus.Answered, answers, null));
-            else late.Add(CollectAsync(batches[i], grain.Collect(reply.Ticket, i)));
-        }
-        await Task.WhenAll(late);
+        await late;
     }
+
+    public Task<WitnessReplyMessage?> ReadAndTestifyAsync(IReadOnlyList<WaitingBatch> bundle, uint[] askedAbout)
+    {
+        int key = bundle[0].Way.Key;
+        IWitnessGrain grain = _witnessGrains[key] ??= GrainOf(key).AsReference<IWitnessGrain>();
+        return ReceiveAsync(bundle, grain.ReadAndTestify(GroupsOf(bundle), PayloadsOf(bundle), askedAbout));
+    }
+
+    public Task CollectLateAsync(IReadOnlyList<WaitingBatch> bundle, byte[]?[] answers, Guid ticket)
+    {
+        List<Task> late = [];
+        for (int i = 0; i < bundle.Count; i++)
+        {
+            keys.NoteBundled(bundle[i].Group.Value, wasLate: answers[i] is null);
+            if (answers[i] is null) late.Add(CollectAsync(bundle[i], ticket, i));
+        }
+        return Task.WhenAll(late);
+    }
+
+    public async Task SendAloneAsync(WaitingBatch batch) =>
+        batch.SetResult(await SendAsync(batch.Way.Key, batch.Group, batch.Request));
 
     /// <summary>Waits until a call ends or its time is up. Does not throw; the call's task holds the outcome.</summary>
     public async Task EndAsync(Task call)
@@ -57,8 +68,26 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
 
     private IKvGrain GrainOf(int key) => _grains[key] ??= grains.GetGrain<IKvGrain>(key);
 
-    private async Task CollectAsync(WaitingBatch batch, Task<GroupReplyMessage> call) =>
-        batch.SetResult(await ReceiveAsync(batch.Way.Key, batch.Group, call));
+    private IBundleGrain BundleGrainOf(int key) => _bundleGrains[key] ??= GrainOf(key).AsReference<IBundleGrain>();
+
+    private static uint[] GroupsOf(IReadOnlyList<WaitingBatch> bundle) =>
+        [.. bundle.Select(static batch => batch.Group.Value)];
+
+    private static byte[][] PayloadsOf(IReadOnlyList<WaitingBatch> bundle) =>
+        [.. bundle.Select(static batch => Payload.Of(batch.Request.Batch))];
+
+    /// <returns>The reply to a bundle; null if the call failed, in which case the batches get their replies.</returns>
+    private async Task<T?> ReceiveAsync<T>(IReadOnlyList<WaitingBatch> bundle, Task<T> call)
+        where T : class
+    {
+        await EndAsync(call);
+        if (call.IsCompletedSuccessfully) return await call;
+        foreach (WaitingBatch batch in bundle) batch.SetResult(Fail(call, batch.Way.Key, batch.Group));
+        return null;
+    }
+
+    private async Task CollectAsync(WaitingBatch batch, Guid ticket, int place) => batch.SetResult(
+        await ReceiveAsync(batch.Way.Key, batch.Group, BundleGrainOf(batch.Way.Key).Collect(ticket, place)));
 
     private async Task<GroupReply> ReceiveAsync(int key, GroupId group, Task<GroupReplyMessage> call)
     {
@@ -68,7 +97,8 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
         var status = (GroupReplyStatus)message.Status;
         bool cannotServe = message.LeaderSilo is null
             && status is GroupReplyStatus.NotLeader or GroupReplyStatus.Unknown or GroupReplyStatus.Unavailable;
-        keys.Learn(group.Value, key, message.ServedBy, message.LeaderSilo, cannotServe, message.TakesBundles);
+        keys.Learn(group.Value, key, message.ServedBy, message.LeaderSilo, cannotServe, message.TakesBundles,
+            message.IsWitness);
         return new GroupReply(
             status, message.Answers, message.LeaderHint is { } leader ? new NodeName(leader) : null, message.Reason);
     }

@@ -34,6 +34,7 @@ internal sealed class GatewayKeys
     /// <summary>For each group, the silos that have failed to serve it since its last successful request.</summary>
     private readonly Dictionary<uint, HashSet<string>> _unable = [];
     private readonly bool[] _takesBundles = new bool[Keys];
+    private readonly bool[] _isWitness = new bool[Keys];
 
     /// <summary>
     /// For each group that was late in its last bundle: how many batches it must send unbundled in total, and how many
@@ -68,6 +69,12 @@ internal sealed class GatewayKeys
         }
     }
 
+    /// <summary>The silo that a key leads to; null if it is unknown, or cannot be a witness of reads.</summary>
+    public string? FindWitness(int key)
+    {
+        lock (_lock) return _isWitness[key] ? _leadsTo[key] : null;
+    }
+
     /// <summary>
     /// Records whether a group was late in a bundle. A group that is repeatedly late stays out of bundles for longer
     /// each time, so that it seldom delays the others.
@@ -87,13 +94,15 @@ internal sealed class GatewayKeys
     /// <param name="cannotServe">Whether the silo could not serve the group and does not know which silo can. Such a
     /// silo may be cut off from the cluster, so later calls try the other silos first.</param>
     public void Learn(
-        uint group, int key, string servedBy, string? leader, bool cannotServe = false, bool takesBundles = false)
+        uint group, int key, string servedBy, string? leader, bool cannotServe = false, bool takesBundles = false,
+        bool isWitness = false)
     {
         lock (_lock)
         {
             _leadsTo[key] = servedBy;
             _isSilent[key] = false;
             _takesBundles[key] = takesBundles;
+            _isWitness[key] = isWitness;
             if (leader is not null) _leaders[group] = leader;
             else _leaders.Remove(group);
             if (!cannotServe) _unable.Remove(group);

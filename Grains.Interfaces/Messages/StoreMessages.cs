@@ -21,6 +21,10 @@ public sealed record GroupReplyMessage(
     /// <summary>Whether the silo that took the call has <see cref="IBundleGrain"/>.</summary>
     [Id(6)]
     public bool TakesBundles { get; init; }
+
+    /// <summary>Whether that silo has <see cref="IWitnessGrain"/>, and its replicas can be witnesses.</summary>
+    [Id(7)]
+    public bool IsWitness { get; init; }
 }
 
 /// <summary>Which group owns which keys, in the store's own formats.</summary>

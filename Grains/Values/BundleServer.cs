@@ -6,7 +6,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Runs bundles; see <see cref="IBundleGrain"/>. Thread-safe.</summary>
+/// <summary>Runs bundles; see <see cref="IBundleGrain"/> and <see cref="IWitnessGrain"/>. Thread-safe.</summary>
 /// <param name="execute">Runs a batch. It need not limit the time.</param>
 /// <param name="isHere">Whether this silo hosts a node.</param>
 /// <param name="limit">A batch that has no reply after this time is answered Unknown.</param>
@@ -33,14 +33,42 @@ internal sealed class BundleServer(
 
     private readonly ConcurrentDictionary<Guid, Task<GroupReply>?[]> _uncollected = new();
 
-    public async Task<BundleReplyMessage> ExecuteAsync(RequestKind kind, uint[] groups, byte[][] batches)
+    public async Task<BundleReplyMessage> ExecuteAsync(RequestKind kind, uint[] groups, byte[][] batches) =>
+        (await RunAsync(new GroupRequest(kind, default), groups, batches)).Message;
+
+    /// <summary>Runs a bundle of linearizable reads whose leaders may answer with claims.</summary>
+    /// <param name="witnesses">This silo's statements about other groups, which travel with the reply.</param>
+    public async Task<WitnessReplyMessage> ReadAsync(uint[] groups, byte[][] batches, WitnessMessage[] witnesses)
+    {
+        var read = new GroupRequest(RequestKind.LinearizableRead, default) { AcceptsClaim = true };
+        ((byte[]?[] answers, Guid ticket), Task<GroupReply>[] replies) = await RunAsync(read, groups, batches);
+        var claims = new LeaderClaimMessage?[answers.Length];
+        for (int i = 0; i < claims.Length; i++)
+        {
+            if (answers[i] is not null && (await replies[i]).Claim is var (term, leader, voters))
+                claims[i] = new LeaderClaimMessage(term.Value, leader.Value, [.. voters.Select(voter => voter.Value)]);
+        }
+        return new WitnessReplyMessage(answers, ticket, claims, witnesses);
+    }
+
+    /// <summary>
+    /// Returns a reply that the bundle's reply left out. Its status is Unknown if the ticket has expired or comes from
+    /// another silo.
+    /// </summary>
+    public Task<GroupReply> CollectAsync(Guid ticket, int place) =>
+        _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
+        ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
+
+    /// <summary>Runs the request once with each batch.</summary>
+    private async Task<(BundleReplyMessage Message, Task<GroupReply>[] Replies)> RunAsync(
+        GroupRequest request, uint[] groups, byte[][] batches)
     {
         if (groups is not { Length: > 0 } || groups.Length != batches?.Length)
             throw new KvGrainException("BadArgument", "A bundle needs one group for each batch; nothing was changed.");
         long began = time.GetTimestamp();
         var replies = new Task<GroupReply>[groups.Length];
         for (int i = 0; i < replies.Length; i++)
-            replies[i] = execute(new GroupId(groups[i]), new GroupRequest(kind, batches[i]));
+            replies[i] = execute(new GroupId(groups[i]), request with { Batch = batches[i] });
 
         await WaitAsync(Task.WhenAny(replies), TimeLeft(began));
         long patience = Math.Clamp(2 * time.GetElapsedTime(began).Ticks, LeastPatience.Ticks, MostPatience.Ticks);
@@ -52,21 +80,20 @@ internal sealed class BundleServer(
             answers[i] = AnswersOf(replies[i]);
             bytes += answers[i]?.Length ?? 0;
         }
-        if (Array.IndexOf(answers, null) < 0) return new BundleReplyMessage(answers, Guid.Empty);
+        if (Array.IndexOf(answers, null) < 0) return (new BundleReplyMessage(answers, Guid.Empty), replies);
         var ticket = Guid.NewGuid();
         TimeSpan left = TimeLeft(began);
-        _ = KeepAsync(ticket,
-            [.. replies.Select((reply, i) => answers[i] is null ? Attempt.WithinAsync(reply, left, time) : null)]);
-        return new BundleReplyMessage(answers, ticket);
+        _ = KeepAsync(ticket, [.. replies.Select((reply, i) => answers[i] is null
+            ? Attempt.WithinAsync(WithoutClaimAsync(reply, groups[i], batches[i]), left, time)
+            : null)]);
+        return (new BundleReplyMessage(answers, ticket), replies);
     }
 
-    /// <summary>
-    /// Returns a reply that the bundle's reply left out. Its status is Unknown if the ticket has expired or comes from
-    /// another silo.
-    /// </summary>
-    public Task<GroupReply> CollectAsync(Guid ticket, int place) =>
-        _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
-        ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
+    /// <summary>A collected reply cannot carry a claim, so a read that got one is repeated with a round.</summary>
+    private async Task<GroupReply> WithoutClaimAsync(Task<GroupReply> reply, uint group, byte[] batch) =>
+        await reply is { Claim: null } plain
+            ? plain
+            : await execute(new GroupId(group), new GroupRequest(RequestKind.LinearizableRead, batch));
 
     /// <summary>The rest of the bundle's time limit, but no more than any client waits.</summary>
     private TimeSpan TimeLeft(long began) =>

@@ -5,8 +5,11 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <content>The calls of the client library.</content>
-internal sealed partial class KvGrain : IBundleGrain
+internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
 {
+    /// <summary>Limits how long one call can hold up the node loop.</summary>
+    private const int MostWitnesses = 4096;
+
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) =>
         ToMessage(await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
 
@@ -16,10 +19,25 @@ internal sealed partial class KvGrain : IBundleGrain
         () => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches),
         CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();
 
+    public Task<WitnessReplyMessage> ReadAndTestify(uint[] groups, byte[][] batches, uint[] askedAbout) =>
+        Task.Factory.StartNew(() => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)),
+            CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();
+
+    private WitnessMessage[] Testify(uint[]? askedAbout)
+    {
+        List<WitnessMessage> witnesses = [];
+        foreach (uint group in (askedAbout ?? []).Take(MostWitnesses))
+        {
+            if (nodes.FindReplica(new GroupId(group))?.Replica.Testify() is var (replica, term, leader))
+                witnesses.Add(new WitnessMessage(group, replica.Value, term.Value, leader.Value));
+        }
+        return [.. witnesses];
+    }
+
     public async Task<GroupReplyMessage> Collect(Guid ticket, int place) =>
         ToMessage(await store.Bundles.CollectAsync(ticket, place));
 
     private GroupReplyMessage ToMessage(in GroupReply reply) =>
         MessageConverter.ToMessage(reply, nodes.SiloName, reply.LeaderHint is { } leader ? places.SiloOf(leader) : null)
-            with { TakesBundles = true };
+            with { TakesBundles = true, IsWitness = nodes.Options.Slots is null };
 }

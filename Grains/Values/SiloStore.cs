@@ -39,14 +39,16 @@ internal sealed class SiloStore : IAsyncDisposable
 
     /// <summary>
     /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This
-    /// saves the joiner's tasks and the timer of an attempt, so the bundle must limit the time.
+    /// saves the joiner's tasks and the timer of an attempt, so the bundle must limit the time. A read that accepts a
+    /// claim goes straight to a busy leader too, because it has no round to share.
     /// </summary>
     private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
         if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
-            || _nodes.FindReplica(group) is not { Replica: { LeadsWithoutRequests: true } leader })
-            return ExecuteAsync(group, request);
+            || _nodes.FindReplica(group) is not var (node, leader)
+            || !(request.AcceptsClaim ? leader.Leader == node : leader.LeadsWithoutRequests))
+            return ExecuteAsync(group, request with { AcceptsClaim = false });
         return RequestMetrics.AreOn ? MeasureAsync(group, request, leader) : leader.ExecuteAsync(request);
     }
 

@@ -46,6 +46,8 @@ internal static class CallRules
             new GroupId((uint)call.GetArgument(0)!), (RequestKind)call.GetArgument(1)!, (byte[]?)call.GetArgument(2)),
         nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => NameInBundle(
             (RequestKind)call.GetArgument(0)!, (uint[]?)call.GetArgument(1), (byte[][]?)call.GetArgument(2)),
+        nameof(IWitnessGrain.ReadAndTestify) when contract == typeof(IWitnessGrain) => call => NameInBundle(
+            RequestKind.LinearizableRead, (uint[]?)call.GetArgument(0), (byte[][]?)call.GetArgument(1)),
         _ => null,
     };
 

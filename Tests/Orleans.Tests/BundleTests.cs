@@ -136,6 +136,19 @@ public sealed class BundleTests
     public Task A_bundle_with_more_batches_than_groups_is_refused() =>
         Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync(RequestKind.Write, [1], [[], []]));
 
+    [Fact]
+    public async Task An_answer_with_a_claim_is_never_collected_without_it()
+    {
+        var claim = new LeaderClaim(new Term(7), new ReplicaId(1), [new(1), new(2), new(3)]);
+        // The first answer fills the reply, so the second must be collected.
+        var server = new BundleServer((_, request) => Task.FromResult(request.AcceptsClaim
+            ? new GroupReply(GroupReplyStatus.Answered, new byte[BundleServer.FullReplyBytes], Here) { Claim = claim }
+            : new GroupReply(GroupReplyStatus.Answered, "after a round"u8.ToArray(), Here)), _ => true, Limit, _time);
+        WitnessReplyMessage reply = await server.ReadAsync([1, 2], [[], []], []);
+        Assert.Equal([7, null], reply.Claims.Select(one => one?.Term));
+        Assert.Equal("after a round"u8.ToArray(), (await server.CollectAsync(reply.Ticket, 1)).Answers.ToArray());
+    }
+
     private static WaitingBatch Batch(int key, uint group, RequestKind kind = RequestKind.Write, int bytes = 1) =>
         new(key, new GroupId(group), new GroupRequest(kind, new byte[bytes]));
 

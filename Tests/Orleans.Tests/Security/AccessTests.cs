@@ -65,6 +65,10 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
         await RequireRefusedAsync("meta group", ReadAsync([1, 0], [[], []]));
         await RequireRefusedAsync("unknown format", ReadAsync([1, 0], [[]]));
 
+        IWitnessGrain witness = grain.AsReference<IWitnessGrain>();
+        Assert.Single((await witness.ReadAndTestify([1], [[]], [2]).WaitAsync(RaftTestCluster.Deadline)).Answers);
+        await RequireRefusedAsync("meta group", witness.ReadAndTestify([1, 0], [[], []], []));
+
         Task<BundleReplyMessage> ReadAsync(uint[] groups, byte[][] batches) =>
             grain.ExecuteMany((byte)RequestKind.StaleRead, groups, batches).WaitAsync(RaftTestCluster.Deadline);
     }

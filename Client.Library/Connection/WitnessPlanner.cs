@@ -1,0 +1,68 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>
+/// Decides whether bundles of linearizable reads that leave together can be each other's witnesses. Only silos that get
+/// a bundle anyway are asked, so witnesses cost no message. A wrong plan costs time, but never safety. Thread-safe.
+/// </summary>
+internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, TimeProvider time)
+{
+    /// <summary>
+    /// After witnesses have failed to confirm a read, this many departures do without them. A witness that is slow or
+    /// cut off from its leader would otherwise make every read take two trips.
+    /// </summary>
+    public const int PausedDepartures = 16;
+
+    private int _paused;
+    private volatile Lazy<Dictionary<GroupId, string[]>> _voters = new([]);
+
+    /// <summary>Learns which silos hold the voters of each group.</summary>
+    public void Learn(RangeMap ranges) => _voters = new(() => ranges.Groups.DistinctBy(group => group.Group)
+        .ToDictionary(group => group.Group, string[] (group) =>
+            [.. group.Replicas.Where(one => one.Role == ReplicaRole.Voter).Select(one => one.Node.Value)]));
+
+    /// <summary>Returns what sends these bundles; null if they should be sent without witnesses.</summary>
+    public WitnessedReads? Plan(IReadOnlyList<IReadOnlyList<WaitingBatch>> bundles)
+    {
+        if (bundles.Count < 2) return null;
+        if (Volatile.Read(ref _paused) > 0 && Interlocked.Decrement(ref _paused) >= 0) return null;
+        return ChooseWitnesses(bundles) is { } askedAbout
+            ? new WitnessedReads(calls, askedAbout, bundles.Count, Pause, time)
+            : null;
+    }
+
+    private void Pause() => Volatile.Write(ref _paused, PausedDepartures);
+
+    /// <returns>
+    /// For each grain key of the bundles, the groups that its silo should testify for. Null if the bundles do not reach
+    /// a majority of every group.
+    /// </returns>
+    private Dictionary<int, List<uint>>? ChooseWitnesses(IReadOnlyList<IReadOnlyList<WaitingBatch>> bundles)
+    {
+        Dictionary<string, int> keyOfSilo = [];
+        Dictionary<int, List<uint>> askedAbout = [];
+        foreach (IReadOnlyList<WaitingBatch> bundle in bundles)
+        {
+            int key = bundle[0].Way.Key;
+            if (keys.FindWitness(key) is not { } silo) return null;
+            keyOfSilo[silo] = key;
+            askedAbout[key] = [];
+        }
+        Dictionary<GroupId, string[]> voters = _voters.Value;
+        foreach (WaitingBatch batch in bundles.SelectMany(static bundle => bundle))
+        {
+            if (!voters.TryGetValue(batch.Group, out string[]? silos)) return null;
+            int reached = 0;
+            foreach (string silo in silos)
+            {
+                if (!keyOfSilo.TryGetValue(silo, out int key)) continue;
+                reached++;
+                if (key != batch.Way.Key) askedAbout[key].Add(batch.Group.Value);
+            }
+            if (reached <= silos.Length / 2) return null;
+        }
+        return askedAbout;
+    }
+}

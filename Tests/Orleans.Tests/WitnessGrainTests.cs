@@ -1,0 +1,50 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Raft.Client;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Tests <see cref="IWitnessGrain"/> on three silos.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class WitnessGrainTests(RaftTestCluster cluster)
+{
+    private static readonly GroupId Group = new(1);
+
+    [Fact]
+    public async Task The_leaders_silo_answers_with_a_claim_and_the_other_silos_are_its_witnesses()
+    {
+        // A silent leader, or one that has just been elected, makes no claim yet.
+        WitnessReplyMessage[] replies = [];
+        await RaftTestCluster.WaitAsync("both followers confirm a claim", async () =>
+        {
+            replies = await Task.WhenAll(RaftTestCluster.Names.Select(silo => cluster.GrainsOf(silo)
+                .GetGrain<IKvGrain>(0).AsReference<IWitnessGrain>()
+                .ReadAndTestify([Group.Value], [Read()], [Group.Value])));
+            return replies.Select(reply => reply.Claims[0]).OfType<LeaderClaimMessage>().Any(claim => replies
+                .SelectMany(reply => reply.Witnesses)
+                .Count(witness => (witness.Term, witness.Leader) == (claim.Term, claim.Leader)) == 2);
+        });
+        WitnessReplyMessage leader = Assert.Single(replies, reply => reply.Claims[0] is not null);
+        Assert.Single(OperationAnswer.ReadAll(leader.Answers[0]));
+        Assert.Equal(leader.Claims[0]!.Voters.Order(), replies.SelectMany(reply => reply.Witnesses)
+            .Select(witness => witness.Replica).Append(leader.Claims[0]!.Leader).Order());
+    }
+
+    [Fact]
+    public async Task A_client_learns_from_a_reply_that_its_gateway_is_a_witness_with_the_name_of_a_node()
+    {
+        var keys = new GatewayKeys();
+        var calls = new GatewayCalls(cluster.Client, keys, RaftTestCluster.Deadline, NullLogger.Instance);
+        await calls.SendAsync(0, Group, new GroupRequest(RequestKind.StaleRead, Read()));
+        Assert.Contains(keys.FindWitness(0), RaftTestCluster.Names.Select(node => node.Value));
+    }
+
+    private static byte[] Read()
+    {
+        var writer = new ReadBatchWriter();
+        writer.AddGet(ColumnFamily.Default, "!a"u8);
+        return writer.ToArray();
+    }
+}

@@ -1,0 +1,202 @@
+using Orleans.Raft.Client;
+using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>
+/// How a client confirms reads by witnesses. Key 0 leads to silo a, key 1 to b, and so on. Replica n is on the silo of
+/// key n - 1, and leads group n.
+/// </summary>
+public sealed class WitnessedReadTests : IWitnessCalls
+{
+    private readonly DeterministicScheduler _scheduler = new();
+    private readonly VirtualTime _time = new();
+    private readonly GatewayKeys _keys = new();
+    private readonly WitnessPlanner _planner;
+    private readonly List<(int Key, uint[] Groups, TaskCompletionSource<WitnessReplyMessage?> Reply)> _calls = [];
+    private readonly List<uint> _sentAlone = [];
+    private readonly List<uint> _collected = [];
+    private readonly List<uint> _sentPlainly = [];
+
+    public WitnessedReadTests()
+    {
+        _planner = new WitnessPlanner(_keys, this, _time);
+        for (int key = 0; key < 5; key++)
+            _keys.Learn(GroupOf(key), key, SiloOf(key), SiloOf(key), takesBundles: true, isWitness: true);
+        Place("abc", "abc", "abc");
+    }
+
+    [Fact]
+    public void Each_silo_is_asked_about_the_groups_that_the_other_silos_read()
+    {
+        Send(Read(0), Read(1), Read(2), new WaitingBatch(0, new(1), new(RequestKind.Write, default)));
+        Assert.Equal([[2, 3], [1, 3], [1, 2]], _calls.Select(call => call.Groups));
+        Assert.Equal([1u], _sentPlainly);
+    }
+
+    [Theory]
+    [InlineData("abc", "bde")]
+    [InlineData("abc", "abcde")]
+    [InlineData("abc")] // The second group is unknown.
+    public void Reads_are_sent_as_usual_unless_they_reach_a_majority_of_every_group(params string[] groups)
+    {
+        Place(groups);
+        Send(Read(0), Read(1));
+        Assert.Equal([1u, 2u], _sentPlainly);
+    }
+
+    [Fact]
+    public void Reads_are_sent_as_usual_to_one_silo_and_to_older_silos()
+    {
+        Send(Read(0));
+        _keys.Learn(GroupOf(1), 1, SiloOf(1), SiloOf(1), takesBundles: true);
+        Send(Read(0), Read(1));
+        Assert.Equal([1u, 1u, 2u], _sentPlainly);
+    }
+
+    [Fact]
+    public void Answers_are_delivered_as_soon_as_one_witness_confirms_them()
+    {
+        Task<GroupReply>[] reads = Send(Read(0), Read(1), Read(2));
+        Answer(0, Following(0, leader: 1));
+        Assert.False(reads[0].IsCompleted);
+        Answer(1, Following(1, leader: 0));
+        Assert.Equal([true, true, false], reads.Select(read => read.IsCompletedSuccessfully));
+        Assert.Empty(_sentAlone);
+    }
+
+    [Fact]
+    public void A_read_is_sent_again_at_once_if_no_witness_confirms_it()
+    {
+        Task<GroupReply>[] reads = Send(Read(0), Read(1));
+        Answer(0, Following(0, leader: 1));
+        Answer(1, Following(1, leader: 0) with { Term = 8 }, Following(1, leader: 0) with { Group = 3 });
+        Assert.Equal([false, true], reads.Select(read => read.IsCompleted));
+        Assert.Equal([1u], _sentAlone);
+    }
+
+    [Fact]
+    public void Witnesses_do_not_confirm_later_reads()
+    {
+        Send(Read(0), Read(1));
+        Answer(0, Following(0, leader: 1));
+        Answer(1, Following(1, leader: 0));
+        _calls.Clear();
+        Task<GroupReply>[] later = Send(Read(0), Read(1));
+        Answer(0);
+        Answer(1);
+        Assert.DoesNotContain(later, read => read.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(0, 4)]
+    [InlineData(10, 20)]
+    [InlineData(100, 50)]
+    public void Answers_wait_only_briefly_for_a_slow_witness(int tookMilliseconds, int waitMilliseconds)
+    {
+        Send(Read(0), Read(1));
+        Advance(tookMilliseconds);
+        Answer(0);
+        Advance(waitMilliseconds - 1);
+        Assert.Empty(_sentAlone);
+        Advance(1);
+        Assert.Equal([1u], _sentAlone);
+    }
+
+    [Fact]
+    public void A_missing_answer_is_collected_and_an_answer_without_a_claim_needs_no_witness()
+    {
+        Task<GroupReply>[] reads = Send(Read(0), Read(1), Read(2));
+        Reply(0, new WitnessReplyMessage([null], Guid.NewGuid(), [null], []));
+        Reply(1, new WitnessReplyMessage([[1]], Guid.Empty, [null], []));
+        Assert.Equal([false, true, false], reads.Select(read => read.IsCompletedSuccessfully));
+        Assert.Equal([1u], _collected);
+    }
+
+    [Fact]
+    public void A_call_that_throws_fails_its_own_batches_and_keeps_no_other_waiting()
+    {
+        Task<GroupReply>[] reads = Send(Read(0), Read(1));
+        Answer(0);
+        Run(() => _calls[1].Reply.SetException(new InvalidOperationException("not connected")));
+        Assert.Equal("not connected", reads[1].Exception?.InnerException?.Message);
+        Assert.Equal([1u], _sentAlone);
+    }
+
+    [Fact]
+    public void After_an_unconfirmed_read_some_departures_do_without_witnesses()
+    {
+        Send(Read(0), Read(1));
+        Answer(0);
+        Answer(1);
+        _calls.Clear();
+        for (int i = 0; i < WitnessPlanner.PausedDepartures; i++) Send(Read(0), Read(1));
+        Assert.Empty(_calls);
+        Send(Read(0), Read(1));
+        Assert.Equal(2, _calls.Count);
+    }
+
+    Task IWitnessCalls.CollectLateAsync(IReadOnlyList<WaitingBatch> bundle, byte[]?[] answers, Guid ticket)
+    {
+        _collected.AddRange(bundle.Where((_, i) => answers[i] is null).Select(batch => batch.Group.Value));
+        return Task.CompletedTask;
+    }
+
+    Task<WitnessReplyMessage?> IWitnessCalls.ReadAndTestifyAsync(IReadOnlyList<WaitingBatch> bundle, uint[] askedAbout)
+    {
+        _calls.Add((bundle[0].Way.Key, askedAbout, new()));
+        return _calls[^1].Reply.Task;
+    }
+
+    Task IWitnessCalls.SendAloneAsync(WaitingBatch batch)
+    {
+        _sentAlone.Add(batch.Group.Value);
+        return Task.CompletedTask;
+    }
+
+    private static uint GroupOf(int key) => (uint)key + 1;
+
+    private static string SiloOf(int key) => $"{(char)('a' + key)}";
+
+    private static WaitingBatch Read(int key) =>
+        new(key, new(GroupOf(key)), new(RequestKind.LinearizableRead, default));
+
+    private static WitnessMessage Following(int key, int leader) =>
+        new(GroupOf(leader), Replica: GroupOf(key), Term: 7, Leader: GroupOf(leader));
+
+    /// <param name="groups">The silos of each group's voters.</param>
+    private void Place(params string[] groups) => _planner.Learn(new RangeMap([.. groups.Select((silos, i) =>
+        new GroupDescriptor(new(GroupOf(i)), i == 0 ? [] : [(byte)i], i == groups.Length - 1 ? [] : [(byte)(i + 1)],
+            1, 1, [.. silos.Select(silo => new ReplicaPlacement(new(GroupOf(silo - 'a')), new($"{silo}")))]))]));
+
+    private Task<GroupReply>[] Send(params WaitingBatch[] batches)
+    {
+        var bundler = new Bundler(SendPlainlyAsync, _scheduler, _planner.Plan);
+        Task<GroupReply>[] replies = [.. batches.Select(bundler.SendAsync)];
+        _scheduler.RunUntilIdle();
+        return replies;
+    }
+
+    private Task SendPlainlyAsync(IReadOnlyList<WaitingBatch> bundle)
+    {
+        _sentPlainly.AddRange(bundle.Select(batch => batch.Group.Value));
+        return Task.CompletedTask;
+    }
+
+    private void Answer(int key, params WitnessMessage[] witnesses) =>
+        Reply(key, new WitnessReplyMessage([[1]], Guid.Empty, [new(7, GroupOf(key), [1, 2, 3])], witnesses));
+
+    private void Reply(int key, WitnessReplyMessage reply) =>
+        Run(() => _calls.Single(call => call.Key == key).Reply.SetResult(reply));
+
+    private void Advance(int milliseconds) => Run(() => _time.Advance(TimeSpan.FromMilliseconds(milliseconds)));
+
+    private void Run(Action action)
+    {
+        action();
+        _scheduler.RunUntilIdle();
+    }
+}
