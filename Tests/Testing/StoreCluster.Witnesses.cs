@@ -23,8 +23,21 @@ public sealed partial class StoreCluster
     {
         Witness[] witnesses = [.. _lives.Values.Concat(_earlier.Values)
             .Select(life => life.Node?.Find(group)?.Testify()).OfType<Witness>()];
-        GroupReply reply = await SendAsync(node, group, request with { AcceptsClaim = true });
+        GroupReply reply =
+            await SendAsync(FindReplacedLeader(group) ?? node, group, request with { AcceptsClaim = true });
         if (reply.Claim is not { } claim) return reply;
         return claim.IsConfirmedBy(witnesses) ? reply with { Claim = null } : await SendAsync(node, group, request);
+    }
+
+    /// <summary>
+    /// A running node that still leads the group although a newer term has begun; null if there is none. Only such a
+    /// node makes false claims, and clients would seldom happen to ask it.
+    /// </summary>
+    private NodeName? FindReplacedLeader(GroupId group)
+    {
+        ReplicaStatus[] replicas = [.. _lives.Values.Where(life => !life.Lane.IsPaused)
+            .Select(life => life.Node?.Find(group)?.Status).OfType<ReplicaStatus>()];
+        return replicas
+            .FirstOrDefault(one => one.Role == "leader" && replicas.Any(other => other.Term > one.Term))?.Node;
     }
 }
