@@ -14,17 +14,15 @@ internal sealed class WaitingReads(Replica replica)
     private readonly List<(LogIndex Index, TimeSpan Since, RequestInput Request)> _forApply = [];
     private ulong _lastId;
 
-    // The last claim, and the configuration that it was made in. It is used again until either changes.
-    private (LeaderClaim Claim, Configuration Configuration)? _claimed;
-
     public bool IsEmpty => _thisTurn.Count == 0 && _forIndex.Count == 0 && _forApply.Count == 0;
 
     public void Add(RequestInput request)
     {
         if (request.Request is { AcceptsClaim: true, Kind: RequestKind.LinearizableRead } && MayClaim)
         {
-            request.Claim = Claim();
-            _forApply.Add((replica.Core.CommitIndex, replica.Now, request));
+            RaftNode core = replica.Core;
+            request.Claim = new LeaderClaim(core.Term, core.Id, [.. core.Configuration.Voters.Select(one => one.Id)]);
+            _forApply.Add((core.CommitIndex, replica.Now, request));
         }
         else _thisTurn.Add(request);
     }
@@ -34,18 +32,6 @@ internal sealed class WaitingReads(Replica replica)
     private bool MayClaim =>
         replica.Core is { LeadsAndKnowsCommitIndex: true, IsSilent: false, Configuration.IsJoint: false }
         && !replica.IsStalled && !replica.Host.Storage.NeedsConfirming;
-
-    private LeaderClaim Claim()
-    {
-        RaftNode core = replica.Core;
-        if (_claimed is not { } old || old.Claim.Term != core.Term
-            || !ReferenceEquals(old.Configuration, core.Configuration))
-        {
-            ReplicaId[] voters = [.. core.Configuration.Voters.Select(voter => voter.Id)];
-            _claimed = (new LeaderClaim(core.Term, core.Id, voters), core.Configuration);
-        }
-        return _claimed.Value.Claim;
-    }
 
     /// <summary>Asks the core for an index for all reads of this turn.</summary>
     public void RequestIndex()
