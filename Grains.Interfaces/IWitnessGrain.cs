@@ -22,7 +22,7 @@ public interface IWitnessGrain : IGrainWithIntegerKey
 /// <summary>The reply to <see cref="IWitnessGrain.ReadAndTestify"/>.</summary>
 /// <param name="Answers">As in <see cref="BundleReplyMessage"/>. A collected reply needs no witnesses.</param>
 /// <param name="Claims">
-/// One item per batch. Unless it is null, the batch's answers may be stale until witnesses have confirmed it.
+/// One item per batch. If a batch has a claim, the client may use its answers only once witnesses confirm that claim.
 /// </param>
 /// <param name="Witnesses">One item for each group asked about, if this silo can testify for it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -10,8 +10,8 @@ namespace Orleans.Raft.Client;
 internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, TimeProvider time)
 {
     /// <summary>
-    /// After witnesses have failed to confirm a read, this many departures do without them. A witness that is slow or
-    /// cut off from its leader would otherwise make every read take two trips.
+    /// After witnesses have failed to confirm a read, the client sends this many sets of bundles without them. A
+    /// witness that is slow or cut off from its leader would otherwise make every read take two trips.
     /// </summary>
     public const int PausedDepartures = 16;
 
@@ -23,7 +23,7 @@ internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, Time
         .ToDictionary(group => group.Group, string[] (group) =>
             [.. group.Replicas.Where(one => one.Role == ReplicaRole.Voter).Select(one => one.Node.Value)]));
 
-    /// <summary>Returns what sends these bundles; null if they should be sent without witnesses.</summary>
+    /// <summary>Returns a sender for these bundles; null if they should be sent without witnesses.</summary>
     public WitnessedReads? Plan(IReadOnlyList<IReadOnlyList<WaitingBatch>> bundles)
     {
         if (bundles.Count < 2) return null;

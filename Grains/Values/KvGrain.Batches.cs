@@ -7,21 +7,22 @@ namespace Orleans.Raft.Grains;
 /// <content>The calls of the client library.</content>
 internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
 {
-    /// <summary>Limits how long one call can hold up the node loop.</summary>
+    /// <summary>A call testifies for at most this many groups, so that it cannot hold up the node loop.</summary>
     private const int MostWitnesses = 4096;
 
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) =>
         ToMessage(await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
 
-    // Runs on the node loop, so that all batches are delivered before any of their replicas runs. The batches then
-    // share network frames and a disk flush.
-    public Task<BundleReplyMessage> ExecuteMany(byte kind, uint[] groups, byte[][] batches) => Task.Factory.StartNew(
-        () => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches),
-        CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();
+    public Task<BundleReplyMessage> ExecuteMany(byte kind, uint[] groups, byte[][] batches) =>
+        RunOnLoopAsync(() => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches));
 
     public Task<WitnessReplyMessage> ReadAndTestify(uint[] groups, byte[][] batches, uint[] askedAbout) =>
-        Task.Factory.StartNew(() => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)),
-            CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();
+        RunOnLoopAsync(() => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)));
+
+    // A bundle runs on the node loop, so that all batches are delivered before any of their replicas runs. The batches
+    // then share network frames and a disk flush.
+    private Task<T> RunOnLoopAsync<T>(Func<Task<T>> bundle) =>
+        Task.Factory.StartNew(bundle, CancellationToken.None, TaskCreationOptions.DenyChildAttach, nodes.Loop).Unwrap();
 
     private WitnessMessage[] Testify(uint[]? askedAbout)
     {
