@@ -13,7 +13,7 @@ public interface IBundleGrain : IGrainWithIntegerKey
 {
     /// <summary>
     /// Runs each batch in its group, as <see cref="IKvGrain.Execute"/> does. If a group is much slower than the first
-    /// group to answer, the call returns without that group's answers.
+    /// group to answer, the call returns without that group's answers. A bundle may hold up to 4,096 batches.
     /// </summary>
     [Alias("ExecuteMany"), ResponseTimeout("00:00:02")]
     Task<BundleReplyMessage> ExecuteMany(byte kind, [Immutable] uint[] groups, [Immutable] byte[][] batches);

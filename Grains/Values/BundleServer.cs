@@ -27,6 +27,12 @@ internal sealed class BundleServer(
     internal const int FullReplyBytes = 4 << 20;
 
     /// <summary>
+    /// A larger bundle is refused, because delivering its batches would hold up the node loop. The client library sends
+    /// far smaller ones.
+    /// </summary>
+    internal const int MostBatches = 4096;
+
+    /// <summary>
     /// How long omitted replies are kept for the client to fetch. No client waits longer than this for a call.
     /// </summary>
     private static readonly TimeSpan TicketLifetime = TimeSpan.FromSeconds(2);
@@ -65,6 +71,11 @@ internal sealed class BundleServer(
     {
         if (groups is not { Length: > 0 } || groups.Length != batches?.Length)
             throw new KvGrainException("BadArgument", "A bundle needs one group for each batch; nothing was changed.");
+        if (groups.Length > MostBatches)
+        {
+            throw new KvGrainException("BadArgument",
+                $"The bundle has {groups.Length} batches, but the limit is {MostBatches}; nothing was changed.");
+        }
         long began = time.GetTimestamp();
         var replies = new Task<GroupReply>[groups.Length];
         for (int i = 0; i < replies.Length; i++)

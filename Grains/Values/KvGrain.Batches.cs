@@ -8,7 +8,7 @@ namespace Orleans.Raft.Grains;
 internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
 {
     /// <summary>A call testifies for at most this many groups, so that it cannot hold up the node loop.</summary>
-    private const int MostWitnesses = 4096;
+    internal const int MostWitnesses = 4096;
 
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) =>
         ToMessage(await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));

@@ -137,6 +137,17 @@ public sealed class BundleTests
         Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync(RequestKind.Write, [1], [[], []]));
 
     [Fact]
+    public async Task A_bundle_with_too_many_batches_is_refused_before_any_of_them_runs()
+    {
+        const int Count = BundleServer.MostBatches + 1;
+        var server = new BundleServer(
+            (group, _) => throw new InvalidOperationException($"{group} got a batch"), _ => true, Limit, _time);
+        var refusal = await Assert.ThrowsAsync<KvGrainException>(
+            () => server.ExecuteAsync(RequestKind.Write, new uint[Count], new byte[Count][]));
+        Assert.Contains("has 4097 batches, but the limit is 4096", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_answer_with_a_claim_is_never_collected_without_it()
     {
         var claim = new LeaderClaim(new Term(7), new ReplicaId(1), [new(1), new(2), new(3)]);

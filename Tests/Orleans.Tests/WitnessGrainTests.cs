@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Client;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -19,9 +20,7 @@ public sealed class WitnessGrainTests(RaftTestCluster cluster)
         WitnessReplyMessage[] replies = [];
         await RaftTestCluster.WaitAsync("both followers confirm a claim", async () =>
         {
-            replies = await Task.WhenAll(RaftTestCluster.Names.Select(silo => cluster.GrainsOf(silo)
-                .GetGrain<IKvGrain>(0).AsReference<IWitnessGrain>()
-                .ReadAndTestify([Group.Value], [Read()], [Group.Value])));
+            replies = await AskAllSilosAsync([Group.Value]);
             return replies.Select(reply => reply.Claims[0]).OfType<LeaderClaimMessage>().Any(claim => replies
                 .SelectMany(reply => reply.Witnesses)
                 .Count(witness => (witness.Term, witness.Leader) == (claim.Term, claim.Leader)) == 2);
@@ -33,6 +32,16 @@ public sealed class WitnessGrainTests(RaftTestCluster cluster)
     }
 
     [Fact]
+    public async Task A_call_testifies_for_a_limited_number_of_groups()
+    {
+        uint[] tooMany = [.. Enumerable.Repeat(Group.Value, KvGrain.MostWitnesses + 1)];
+        int most = 0;
+        await RaftTestCluster.WaitAsync("a follower testifies", async () =>
+            (most = (await AskAllSilosAsync(tooMany)).Max(reply => reply.Witnesses.Length)) >= KvGrain.MostWitnesses);
+        Assert.Equal(KvGrain.MostWitnesses, most);
+    }
+
+    [Fact]
     public async Task A_client_learns_from_a_reply_that_its_gateway_is_a_witness_with_the_name_of_a_node()
     {
         var keys = new GatewayKeys();
@@ -40,6 +49,10 @@ public sealed class WitnessGrainTests(RaftTestCluster cluster)
         await calls.SendAsync(0, Group, new GroupRequest(RequestKind.StaleRead, Read()));
         Assert.Contains(keys.FindWitness(0), RaftTestCluster.Names.Select(node => node.Value));
     }
+
+    private Task<WitnessReplyMessage[]> AskAllSilosAsync(uint[] askedAbout) =>
+        Task.WhenAll(RaftTestCluster.Names.Select(silo => cluster.GrainsOf(silo).GetGrain<IKvGrain>(0)
+            .AsReference<IWitnessGrain>().ReadAndTestify([Group.Value], [Read()], askedAbout)));
 
     private static byte[] Read()
     {
