@@ -12,8 +12,6 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(SharedFailingCluster))]
 public sealed class LinearizabilityTests(SharedFailingCluster shared, ITestOutputHelper output) : IAsyncLifetime
 {
-    private static readonly int Operations = Effort.Scaled(6_000);
-
     private RaftTestCluster _cluster = null!;
 
     public async Task InitializeAsync() => _cluster = await shared.TakeAsync();
@@ -25,20 +23,35 @@ public sealed class LinearizabilityTests(SharedFailingCluster shared, ITestOutpu
     {
         // These keys belong to two groups.
         var options = HistoryLoadOptions.For(await _cluster.Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
+        Assert.Equal(2, options.Keys.Select(key => key.Partition).Distinct().Count());
+        await CheckWhileKillingAsync(options, "silos");
+    }
+
+    [Fact]
+    public async Task The_history_of_a_busy_client_is_linearizable_while_a_leaders_silo_is_killed_and_restarted()
+    {
+        ClusterStatus status = await _cluster.Administration.GetStatusAsync();
+        var options = HistoryLoadOptions.Busy(status);
+        Assert.InRange(options.Keys.Select(key => key.Partition).Distinct().Count(), 4, status.Groups.Count);
+        await CheckWhileKillingAsync(options, "busy-client");
+    }
+
+    private async Task CheckWhileKillingAsync(HistoryLoadOptions options, string name)
+    {
         var load = new HistoryLoad(_cluster.Store, options);
-        await load.RunWhileAsync(Operations, async answeredAsync =>
+        int step = Effort.Scaled(125 * options.Clients);
+        await load.RunWhileAsync(6 * step, async answeredAsync =>
         {
-            await answeredAsync(Effort.Scaled(1_000));
+            await answeredAsync(step);
             NodeName leader = await LeaderAsync(options.Keys[0].Partition);
             await _cluster.KillAsync(leader);
-            await answeredAsync(Effort.Scaled(1_000));
+            await answeredAsync(step);
             await _cluster.StartAsync(leader);
-            await answeredAsync(Effort.Scaled(1_000));
+            await answeredAsync(step);
         });
 
-        output.WriteLine($"time {load.Judge("silos")}");
+        output.WriteLine($"time {load.Judge(name)}");
         IReadOnlyList<HistoryEntry> entries = load.History.Entries();
-        Assert.Equal(2, options.Keys.Select(key => key.Partition).Distinct().Count());
         Assert.InRange(entries.Count(entry => entry.Outcome == OperationOutcome.Unknown), 0, entries.Count / 10);
     }
 

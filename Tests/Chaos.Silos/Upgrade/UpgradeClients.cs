@@ -30,16 +30,19 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     /// <summary>Keeps both clients busy during some work, and checks every answer that they got.</summary>
     public async Task LoadWhileAsync(Func<Task> work)
     {
-        var options = HistoryLoadOptions.For(await Administration.GetStatusAsync(), "W", "X", "Y", "x", "z");
-        var load = new HistoryLoad(Store, options with { Clients = 4 });
-        Task working = load.RunWhileAsync(1_000, _ => work());
+        ClusterStatus status = await Administration.GetStatusAsync();
+        var few = new HistoryLoad(Store, HistoryLoadOptions.For(status, "W", "X", "Y", "x", "z") with { Clients = 4 });
+        // After their first answers, these callers rest between bursts. Otherwise the history would be huge.
+        var many = new HistoryLoad(Store, HistoryLoadOptions.Busy(status));
+        Task working = few.RunWhileAsync(1_000, _ => many.RunWhileAsync(1_000, async answeredAsync =>
+        {
+            await answeredAsync(1_000);
+            await work();
+        }));
         Task<int> appending = AppendUntilAsync(working);
         await Task.WhenAll(working, appending);
-        Console.WriteLine($"  this client: {load.Judge("upgrade")}");
-        IReadOnlyList<HistoryEntry> entries = load.History.Entries();
-        Assert.DoesNotContain(entries, entry => entry.Outcome != OperationOutcome.Answered);
-        TimeSpan slowest = entries.Max(entry => Stopwatch.GetElapsedTime(entry.InvokedAt, entry.ReturnedAt));
-        Console.WriteLine($"  its slowest call took {slowest.TotalMilliseconds:0} ms");
+        RequireAllAnswered(few, "few");
+        RequireAllAnswered(many, "many");
         Assert.Equal(await appending, (await AskOldKvAsync("get appended"))?.Length);
         Console.WriteLine($"  kv of 0.1.0: {await appending} appends, each applied once");
     }
@@ -94,6 +97,15 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     {
         oldKv.Dispose();
         host.Dispose();
+    }
+
+    private static void RequireAllAnswered(HistoryLoad load, string callers)
+    {
+        Console.WriteLine($"  this client, {callers} callers: {load.Judge($"upgrade-{callers}")}");
+        IReadOnlyList<HistoryEntry> entries = load.History.Entries();
+        Assert.DoesNotContain(entries, entry => entry.Outcome != OperationOutcome.Answered);
+        TimeSpan slowest = entries.Max(entry => Stopwatch.GetElapsedTime(entry.InvokedAt, entry.ReturnedAt));
+        Console.WriteLine($"  their slowest call took {slowest.TotalMilliseconds:0} ms");
     }
 
     private static byte[] Filling(int number) => [.. Enumerable.Repeat((byte)number, 200_000)];

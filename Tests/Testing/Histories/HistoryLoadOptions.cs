@@ -24,6 +24,18 @@ public sealed record HistoryLoadOptions(IReadOnlyList<(string Partition, string 
     public static HistoryLoadOptions For(ClusterStatus status, params string[] keys) =>
         new([.. keys.Select(key => (PartitionOf(status, key), key))]);
 
+    /// <summary>
+    /// So many callers that an Orleans client sends their calls in convoys and bundles, and confirms their gets by
+    /// witnesses. The keys are spread over all groups of a new cluster. There are no scans.
+    /// </summary>
+    public static HistoryLoadOptions Busy(ClusterStatus status) =>
+        For(status, [.. "#*07>ELSahov}".Select(first => $"{first}-busy")]) with
+        {
+            Clients = 128,
+            Weights = [38, 1, 0, 0, 1, 0],
+            LeaseReadPercent = 0,
+        };
+
     private static string PartitionOf(ClusterStatus status, string key)
     {
         byte[] bytes = Linearizability.Operation.Bytes(key);
