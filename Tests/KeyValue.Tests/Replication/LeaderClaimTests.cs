@@ -68,6 +68,25 @@ public class LeaderClaimTests
     }
 
     [Fact]
+    public void A_witness_stops_confirming_its_leader_before_its_vote_for_another_is_durable()
+    {
+        StoreCluster cluster = Start();
+        (NodeName old, NodeName candidate, NodeName voter) =
+            (cluster.Leader(), cluster.Followers()[0], cluster.Followers()[1]);
+        Replica witness = cluster.ReplicaOn(voter);
+        LeaderClaim claim = cluster.Execute(cluster.ReplicaOn(old), Read).Claim!;
+        Assert.True(claim.IsConfirmedBy([witness.Testify()!.Value]));
+        cluster.Network.Filter = (_, to, _) => to != old;
+        cluster.Disks[voter].HangFlushes();
+
+        cluster.Run(() => cluster.ReplicaOn(old).TransferLeadershipAsync(candidate));
+        cluster.RunUntil(() => witness.Core.Term > claim.Term, Seconds(5), "the witness is asked for its vote");
+        Assert.Null(witness.Testify());
+        cluster.RunFor(TimeSpan.FromMilliseconds(20));
+        Assert.Equal(Role.Candidate, cluster.ReplicaOn(candidate).Core.Role);
+    }
+
+    [Fact]
     public void A_leader_makes_no_claim_before_its_first_commit()
     {
         StoreCluster cluster = Start();
