@@ -9,12 +9,13 @@ namespace Orleans.Raft.Client;
 /// for a timer. Thread-safe.
 /// </summary>
 /// <param name="send">Sends batches that have the same grain key and kind, and gives each its reply.</param>
-/// <param name="findWitnesses">
-/// Gets the bundles of linearizable reads that leave together. If it returns null, they are sent like other bundles.
+/// <param name="planReads">
+/// Gets the bundles of linearizable reads that leave together, and returns their sender. If it returns null, they are
+/// sent like other bundles.
 /// </param>
 internal sealed class Bundler(
     Func<IReadOnlyList<WaitingBatch>, Task> send, TaskScheduler scheduler,
-    Func<IReadOnlyList<IReadOnlyList<WaitingBatch>>, WitnessedReads?>? findWitnesses = null)
+    Func<IReadOnlyList<IReadOnlyList<WaitingBatch>>, WitnessedReads?>? planReads = null)
 {
     /// <summary>A bundle is closed when it has this many bytes or batches.</summary>
     internal const int FullBytes = 256 << 10;
@@ -55,7 +56,8 @@ internal sealed class Bundler(
             await Task.Yield();
         }
         List<List<WaitingBatch>> bundles = [.. leaving.GroupBy(static batch => batch.Way).SelectMany(Divide)];
-        var reads = new Lazy<WitnessedReads?>(() => findWitnesses?.Invoke(bundles.FindAll(HoldsLinearizableReads)));
+        // Lazy, so that an exception from planning is thrown where it fails the batches.
+        var reads = new Lazy<WitnessedReads?>(() => planReads?.Invoke(bundles.FindAll(HoldsLinearizableReads)));
         foreach (List<WaitingBatch> bundle in bundles) _ = SendOrFailAsync(bundle, reads);
     }
 

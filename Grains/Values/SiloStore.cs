@@ -46,10 +46,10 @@ internal sealed class SiloStore : IAsyncDisposable
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
         if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
-            || _nodes.FindReplica(group) is not var (node, leader)
-            || !(request.AcceptsClaim ? leader.Leader == node : leader.LeadsWithoutRequests))
+            || _nodes.FindReplica(group) is not var (node, replica)
+            || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });
-        return RequestMetrics.AreOn ? MeasureAsync(group, request, leader) : leader.ExecuteAsync(request);
+        return RequestMetrics.AreOn ? MeasureAsync(group, request, replica) : replica.ExecuteAsync(request);
     }
 
     /// <param name="leader">Gets the batch directly; null to send it through the joiner.</param>

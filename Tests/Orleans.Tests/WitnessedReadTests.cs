@@ -127,6 +127,18 @@ public sealed class WitnessedReadTests : IWitnessCalls
     }
 
     [Fact]
+    public void A_call_that_fails_confirms_nothing_and_its_batches_are_not_sent_again()
+    {
+        Task<GroupReply>[] reads = Send(Read(0), Read(1));
+        Answer(0);
+        Run(() => _calls[1].Reply.SetResult(null));
+        // The real IWitnessCalls gives a failed call's batches their replies, so nothing else may.
+        Assert.DoesNotContain(reads, read => read.IsCompleted);
+        Assert.Equal([1u], _sentAlone);
+        Assert.Empty(_collected);
+    }
+
+    [Fact]
     public void After_an_unconfirmed_read_some_departures_do_without_witnesses()
     {
         Send(Read(0), Read(1));
