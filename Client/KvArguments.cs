@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Npgsql;
+using Orleans.Raft.CommandLine;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Client;
@@ -10,7 +11,8 @@ namespace Orleans.Raft.Client;
 /// <param name="Command">A command of the shell and its arguments; empty for the shell itself.</param>
 /// <param name="Security">The options for TLS and the token, as configuration.</param>
 internal sealed record KvRequest(IReadOnlyList<HostAddress> Gateways, string? Database, string ClusterId,
-    bool NoColor, bool Verbose, IReadOnlyList<string> Command, IReadOnlyList<KeyValuePair<string, string?>> Security);
+    int ConnectWithinSeconds, bool NoColor, bool Verbose, IReadOnlyList<string> Command,
+    IReadOnlyList<KeyValuePair<string, string?>> Security);
 
 /// <summary>The command line of the <c>kv</c> tool.</summary>
 internal sealed class KvArguments
@@ -29,6 +31,8 @@ internal sealed class KvArguments
             + $"{DatabaseVariable}, which is used if neither option is given." };
     private readonly Option<string> _clusterId = new("--cluster-id") { Description = "Name of the Orleans cluster.",
         DefaultValueFactory = _ => "orleans-raft" };
+    private readonly Option<int> _connectWithin = StrictCommandLine.Number("--connect-within", 60, 1, 3600,
+        "The longest time that connecting may take, in seconds. If no gateway accepts a connection, kv gives up sooner.");
     private readonly Option<bool> _noColor = new("--no-color") { Description = "No colours on a terminal." };
     private readonly Option<bool> _verbose = new("--verbose") { Description =
         "Log what Orleans' client does to standard error." };
@@ -48,7 +52,7 @@ internal sealed class KvArguments
         Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos. Options come before the "
             + "command.")
         {
-            _gateways, _database, _clusterId, _noColor, _verbose, _command,
+            _gateways, _database, _clusterId, _connectWithin, _noColor, _verbose, _command,
         };
         foreach (Option option in _security.Options) Root.Options.Add(option);
     }
@@ -65,7 +69,7 @@ internal sealed class KvArguments
         while (at < arguments.Length && arguments[at].StartsWith('-'))
         {
             if (arguments[at] == "--") return arguments;
-            at += arguments[at] is "--gateways" or "--database" or "--cluster-id"
+            at += arguments[at] is "--gateways" or "--database" or "--cluster-id" or "--connect-within"
                 || KvSecurityOptions.Names.Contains(arguments[at]) ? 2 : 1;
         }
         return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
@@ -83,8 +87,8 @@ internal sealed class KvArguments
             throw new ArgumentException("--gateways and --database are two ways to find the silos; give one of them.");
         if (!areGatewaysGiven) database ??= Environment.GetEnvironmentVariable(DatabaseVariable);
         return new KvRequest(ParseGateways(parsed.GetValue(_gateways)!), CheckDatabase(database), clusterId,
-            parsed.GetValue(_noColor), parsed.GetValue(_verbose), parsed.GetValue(_command) ?? [],
-            [.. _security.Read(parsed)]);
+            parsed.GetValue(_connectWithin), parsed.GetValue(_noColor), parsed.GetValue(_verbose),
+            parsed.GetValue(_command) ?? [], [.. _security.Read(parsed)]);
     }
 
     /// <exception cref="ArgumentException">A gateway is invalid.</exception>

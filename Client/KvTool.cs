@@ -16,7 +16,7 @@ internal static class KvTool
 {
     private const int BadStart = 2;
 
-    /// <summary>The same as the default deadline of a call.</summary>
+    /// <summary>How long refused connections are retried. The same as the default deadline of a call.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan ConnectRetry = TimeSpan.FromMilliseconds(250);
@@ -33,7 +33,9 @@ internal static class KvTool
         try
         {
             security = host.Services.GetRequiredService<ClientSecurity>();
-            await host.StartAsync(cancellationToken);
+            Task starting = host.StartAsync(cancellationToken);
+            if (!await EndsWithinAsync(starting, request.ConnectWithinSeconds)) return await GiveUpAsync(request);
+            await starting;
         }
         catch (SecuritySettingException failure)
         {
@@ -48,12 +50,10 @@ internal static class KvTool
         catch (Exception failure) when (failure is OrleansException or TimeoutException or IOException or NpgsqlException
             or ArgumentException)
         {
-            string ways = request.Database is null ? $"at {string.Join(',', request.Gateways)}"
-                : "through its database";
             string advice = request.Database is null ? "Start one, or name its gateway with --gateways."
                 : "Start one, and check that --database is the one the silos use.";
-            await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} can be reached {ways} "
-                + $"({security?.Problem ?? failure.Message}). {advice}");
+            await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} can be reached "
+                + $"{WaysOf(request)} ({security?.Problem ?? failure.Message}). {advice}");
             return BadStart;
         }
         var session = new ShellSession(host.Services.GetRequiredService<IKeyValueStore>(),
@@ -64,6 +64,29 @@ internal static class KvTool
         await host.Services.GetRequiredService<KvClient>().FinishTransactionsAsync();
         return code;
     }
+
+    private static async Task<bool> EndsWithinAsync(Task task, int seconds)
+    {
+        await task.WaitAsync(TimeSpan.FromSeconds(seconds))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return task.IsCompleted;
+    }
+
+    /// <summary>
+    /// Once connected, Orleans' client asks the gateway for the cluster's manifest, and repeats that for ever. The
+    /// request names the address that the client used, and a gateway answers only to its own (dotnet/orleans#6420).
+    /// </summary>
+    private static async Task<int> GiveUpAsync(KvRequest request)
+    {
+        await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} has answered "
+            + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). Check that one runs. "
+            + "A silo answers only at the address and gateway port that it advertises, so a tunnel or a published port "
+            + "must be on a loopback address, with the same port number.");
+        return BadStart;
+    }
+
+    private static string WaysOf(KvRequest request) =>
+        request.Database is null ? $"at {string.Join(',', request.Gateways)}" : "through its database";
 
     private static IHost Build(KvRequest request)
     {

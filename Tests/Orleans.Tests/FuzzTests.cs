@@ -309,7 +309,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         private KvOptionsTarget(KvArguments arguments)
             : base(arguments.Root, "--gateways 127.0.0.1:1 localhost:65535 [::1]:7", "--cluster-id a @b", "--no-color",
-                "--verbose")
+                "--verbose", "--connect-within 1 60 3600")
         {
             _arguments = arguments;
             arguments.Root.SetAction(_ => 0);
@@ -340,6 +340,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             if (!request.Command.SequenceEqual(rest))
                 throw new FindingException($"the command is {string.Join('|', request.Command)}");
             said.Require("--cluster-id", request.ClusterId, "orleans-raft");
+            said.Require("--connect-within", request.ConnectWithinSeconds, 60);
             said.Require("--no-color", request.NoColor, false);
             said.Require("--verbose", request.Verbose, false);
             string gateways = said["--gateways"] ?? KvArguments.DefaultGateways;

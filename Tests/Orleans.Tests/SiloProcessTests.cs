@@ -99,6 +99,19 @@ public sealed class SiloProcessTests : IDisposable
         Assert.StartsWith("ERR BadOption: There is no option --nonsense.", OneLine(errors), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_tool_gives_up_on_a_gateway_behind_another_port_and_says_why()
+    {
+        using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));
+        Assert.Equal("ready silo-1", await silo.ReadLineAsync());
+        await using var tunnel = new ForwardedPort(_gatewayPort);
+        (int exitCode, string output, string errors) = await ProgramProcess.RunAsync("Client",
+            "--gateways", $"127.0.0.1:{tunnel.Port}", "--connect-within", "2", "put", "a", "1");
+        Assert.Equal((2, ""), (exitCode, output));
+        Assert.Matches($"^ERR Start: .* at 127.0.0.1:{tunnel.Port} within 2 s .* the same port number", OneLine(errors));
+        Assert.Equal((0, "(nil)\n", ""), await KvAsync("--connect-within", "3600", "get", "a"));
+    }
+
     private string[] Arguments(string nodes) =>
     [
         "--name", "silo-1", "--nodes", nodes, "--data", _directory, "--silo-port", $"{_siloPort}", "--gateway-port",
