@@ -5,8 +5,8 @@ namespace Orleans.Raft.KeyValue;
 /// that gets an answer from one group often calls another group next. A lane that sent its next batch immediately would
 /// miss many of those calls, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
 /// a lane waits until the lanes that sent at the same time have their replies too. The first lane to be answered sets
-/// the limit: twice its round-trip time, and at most <see cref="LongestWaitMilliseconds"/>. A lane that misses this
-/// limit is left out for a while, longer each time, so that a slow group does not slow down the rest.
+/// the limit, from its own round-trip time (<see cref="WaitMillisecondsAfter"/>). A lane that misses this limit is left
+/// out for a while, longer each time, so that a slow group does not slow down the rest.
 /// </summary>
 /// <remarks>Only a busy client does this. With few callers, waiting would cost time and save nothing.</remarks>
 internal sealed class Convoy : IDisposable
@@ -16,7 +16,7 @@ internal sealed class Convoy : IDisposable
 
     /// <summary>
     /// The longest time that a lane waits for the others. Without it, a slow lane that is answered first would make
-    /// fast lanes wait for twice its round-trip time.
+    /// fast lanes wait for a large part of its round trip.
     /// </summary>
     public const int LongestWaitMilliseconds = 50;
 
@@ -97,13 +97,22 @@ internal sealed class Convoy : IDisposable
         }
     }
 
+    /// <summary>
+    /// A round trip of a few milliseconds is mostly work on the silos, which fewer messages reduce, so a lane waits for
+    /// twice that time. A longer one is mostly distance, and waiting pays only for lanes that are about as far away.
+    /// </summary>
+    private static double WaitMillisecondsAfter(TimeSpan roundTrip)
+    {
+        double took = roundTrip.TotalMilliseconds;
+        // Timers count whole milliseconds, so a shorter wait would end at once.
+        return Math.Clamp(Math.Ceiling(Math.Min(2 * took, 4 + took / 4)), 1, LongestWaitMilliseconds);
+    }
+
     /// <summary>Starts the wait for the other lanes. The caller holds the lock.</summary>
     private void StartWaiting(long departed)
     {
         _waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // Timers count whole milliseconds, so a shorter wait would end at once.
-        double limit = Math.Ceiling(2 * _time.GetElapsedTime(departed).TotalMilliseconds);
-        limit = Math.Clamp(limit, 1, LongestWaitMilliseconds);
+        double limit = WaitMillisecondsAfter(_time.GetElapsedTime(departed));
         _timer.Change(TimeSpan.FromMilliseconds(limit), Timeout.InfiniteTimeSpan);
     }
 

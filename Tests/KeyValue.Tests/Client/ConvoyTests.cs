@@ -37,17 +37,19 @@ public sealed class ConvoyTests
     }
 
     [Theory]
-    [InlineData(5.2, 11)] // The wait is rounded up to whole milliseconds.
-    [InlineData(0.1, 1)]
+    [InlineData(0.1, 1)] // The wait is rounded up to whole milliseconds.
+    [InlineData(1.2, 3)]
+    [InlineData(8, 6)]
+    [InlineData(60, 19)]
     [InlineData(300, Convoy.LongestWaitMilliseconds)]
-    public void A_lane_waits_at_most_twice_its_own_round_trip(double away, double wait)
+    public void A_lane_waits_for_twice_a_short_round_trip_and_for_a_part_of_a_long_one(double away, double wait)
     {
         Depart("a", "b");
         _time.Advance(Milliseconds(away));
         Task a = _convoy.ReturnAsync("a");
-        _time.Advance(Milliseconds(wait - 0.01));
+        _time.Advance(Milliseconds(wait) - TimeSpan.FromTicks(1));
         Assert.False(a.IsCompleted);
-        _time.Advance(Milliseconds(0.01));
+        _time.Advance(TimeSpan.FromTicks(1));
         Assert.True(a.IsCompleted);
     }
 
