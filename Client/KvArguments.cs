@@ -32,7 +32,7 @@ internal sealed class KvArguments
     private readonly Option<string> _clusterId = new("--cluster-id") { Description = "Name of the Orleans cluster.",
         DefaultValueFactory = _ => "orleans-raft" };
     private readonly Option<int> _connectWithin = StrictCommandLine.Number("--connect-within", 60, 1, 3600,
-        "The longest time that connecting may take, in seconds. If no gateway accepts a connection, kv gives up sooner.");
+        "The longest time that connecting may take, in seconds. Refused connections are retried for 5 s at most.");
     private readonly Option<bool> _noColor = new("--no-color") { Description = "No colours on a terminal." };
     private readonly Option<bool> _verbose = new("--verbose") { Description =
         "Log what Orleans' client does to standard error." };

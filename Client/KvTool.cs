@@ -34,7 +34,8 @@ internal static class KvTool
         {
             security = host.Services.GetRequiredService<ClientSecurity>();
             Task starting = host.StartAsync(cancellationToken);
-            if (!await EndsWithinAsync(starting, request.ConnectWithinSeconds)) return await GiveUpAsync(request);
+            if (!await EndsWithinAsync(starting, request.ConnectWithinSeconds))
+                return await GiveUpAsync(request, security.Problem);
             await starting;
         }
         catch (SecuritySettingException failure)
@@ -72,16 +73,18 @@ internal static class KvTool
         return task.IsCompleted;
     }
 
-    /// <summary>
+    /// <summary>Reports a start that has not ended in time, and returns the exit code.</summary>
+    /// <remarks>
     /// Once connected, Orleans' client asks the gateway for the cluster's manifest, and repeats that for ever. The
-    /// request names the address that the client used, and a gateway answers only to its own (dotnet/orleans#6420).
-    /// </summary>
-    private static async Task<int> GiveUpAsync(KvRequest request)
+    /// request names the address that the client used, and a gateway ignores most others (dotnet/orleans#6420).
+    /// </remarks>
+    /// <param name="problem">The last failure that may be due to TLS or the token; null if there was none.</param>
+    private static async Task<int> GiveUpAsync(KvRequest request, string? problem)
     {
+        string advice = problem ?? "Check that one runs. Connect to the address and gateway port that it advertises, or "
+            + "to a tunnel on a loopback address with the same port number.";
         await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} has answered "
-            + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). Check that one runs. "
-            + "A silo answers only at the address and gateway port that it advertises, so a tunnel or a published port "
-            + "must be on a loopback address, with the same port number.");
+            + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). {advice}");
         return BadStart;
     }
 

@@ -3,20 +3,21 @@ using System.Net.Sockets;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Forwards connections from a free port of this machine to another port, as a tunnel does.</summary>
+/// <summary>Forwards connections to a port of 127.0.0.1, as a tunnel does.</summary>
 internal sealed class ForwardedPort : IAsyncDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _accepting;
 
-    public ForwardedPort(int target)
+    public ForwardedPort(string entrance, int target)
     {
+        _listener = new TcpListener(IPEndPoint.Parse(entrance));
         _listener.Start();
         _accepting = AcceptAsync(target);
     }
 
-    public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
+    public string Entrance => $"{_listener.LocalEndpoint}";
 
     public async ValueTask DisposeAsync()
     {

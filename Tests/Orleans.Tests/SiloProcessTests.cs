@@ -100,16 +100,21 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     [Fact]
-    public async Task The_tool_gives_up_on_a_gateway_behind_another_port_and_says_why()
+    public async Task The_tool_works_through_a_tunnel_with_the_gateways_port_and_gives_up_on_any_other()
     {
         using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));
         Assert.Equal("ready silo-1", await silo.ReadLineAsync());
-        await using var tunnel = new ForwardedPort(_gatewayPort);
+        await using var other = new ForwardedPort("127.0.0.1:0", _gatewayPort);
         (int exitCode, string output, string errors) = await ProgramProcess.RunAsync("Client",
-            "--gateways", $"127.0.0.1:{tunnel.Port}", "--connect-within", "2", "put", "a", "1");
+            "--gateways", other.Entrance, "--connect-within", "2", "put", "a", "1");
         Assert.Equal((2, ""), (exitCode, output));
-        Assert.Matches($"^ERR Start: .* at 127.0.0.1:{tunnel.Port} within 2 s .* the same port number", OneLine(errors));
-        Assert.Equal((0, "(nil)\n", ""), await KvAsync("--connect-within", "3600", "get", "a"));
+        Assert.Matches($"^ERR Start: .* at {other.Entrance} within 2 s .* the same port number", OneLine(errors));
+
+        // Other systems may have only one loopback address.
+        if (!OperatingSystem.IsLinux()) return;
+        await using var same = new ForwardedPort($"127.0.0.2:{_gatewayPort}", _gatewayPort);
+        Assert.Equal((0, "(nil)\n", ""),
+            await ProgramProcess.RunAsync("Client", "--gateways", same.Entrance, "--connect-within", "3600", "get", "a"));
     }
 
     private string[] Arguments(string nodes) =>
