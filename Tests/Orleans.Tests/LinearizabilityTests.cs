@@ -53,6 +53,9 @@ public sealed class LinearizabilityTests(SharedFailingCluster shared, ITestOutpu
         output.WriteLine($"time {load.Judge(name)}");
         IReadOnlyList<HistoryEntry> entries = load.History.Entries();
         Assert.InRange(entries.Count(entry => entry.Outcome == OperationOutcome.Unknown), 0, entries.Count / 10);
+        // Without answered writes, any history of gets would pass.
+        HistoryEntry[] puts = [.. entries.Where(entry => entry.Operation.Kind == Linearizability.OperationKind.Put)];
+        Assert.InRange(puts.Count(put => put.Outcome == OperationOutcome.Answered), puts.Length / 2 + 1, puts.Length);
     }
 
     /// <summary>The leader of a group, as soon as there is one.</summary>
