@@ -13,7 +13,9 @@ namespace Orleans.Raft.Grains.Interfaces;
 public interface IWitnessGrain : IGrainWithIntegerKey
 {
     /// <summary>Runs a bundle of linearizable reads, as <see cref="IBundleGrain.ExecuteMany"/> does.</summary>
-    /// <param name="askedAbout">The groups for which this silo should say which leader it follows.</param>
+    /// <param name="askedAbout">
+    /// The groups for which this silo should say which leader it follows. It ignores all after the first 4,096.
+    /// </param>
     [Alias("ReadAndTestify"), ResponseTimeout("00:00:02")]
     Task<WitnessReplyMessage> ReadAndTestify(
         [Immutable] uint[] groups, [Immutable] byte[][] batches, [Immutable] uint[] askedAbout);

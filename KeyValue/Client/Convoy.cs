@@ -98,14 +98,17 @@ internal sealed class Convoy : IDisposable
     }
 
     /// <summary>
-    /// A round trip of a few milliseconds is mostly work on the silos, which fewer messages reduce, so a lane waits for
-    /// twice that time. A longer one is mostly distance, and waiting pays only for lanes that are about as far away.
+    /// After a round trip of up to 2 ms, a lane waits twice as long: messages are then most of the silos' work, and
+    /// waiting saves messages. A longer round trip is due to distance or to large batches. Waiting then pays only for
+    /// lanes that are answered at about the same time.
     /// </summary>
     private static double WaitMillisecondsAfter(TimeSpan roundTrip)
     {
+        const double SlackMilliseconds = 4, ShareOfLongTrip = 0.25;
         double took = roundTrip.TotalMilliseconds;
+        double wait = Math.Min(2 * took, SlackMilliseconds + ShareOfLongTrip * took);
         // Timers count whole milliseconds, so a shorter wait would end at once.
-        return Math.Clamp(Math.Ceiling(Math.Min(2 * took, 4 + took / 4)), 1, LongestWaitMilliseconds);
+        return Math.Clamp(Math.Ceiling(wait), 1, LongestWaitMilliseconds);
     }
 
     /// <summary>Starts the wait for the other lanes. The caller holds the lock.</summary>
