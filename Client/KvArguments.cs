@@ -63,14 +63,13 @@ internal sealed class KvArguments
     /// Inserts <c>--</c> before the shell command, so that later options, as in <c>bench --clients 8</c>, are passed to
     /// the command instead of being parsed by the tool.
     /// </summary>
-    public static string[] Split(string[] arguments)
+    public string[] Split(string[] arguments)
     {
         int at = 0;
         while (at < arguments.Length && arguments[at].StartsWith('-'))
         {
             if (arguments[at] == "--") return arguments;
-            at += arguments[at] is "--gateways" or "--database" or "--cluster-id" or "--connect-within"
-                || KvSecurityOptions.Names.Contains(arguments[at]) ? 2 : 1;
+            at += TakesValue(arguments[at]) ? 2 : 1;
         }
         return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
     }
@@ -103,6 +102,9 @@ internal sealed class KvArguments
             throw new ArgumentException($"--gateways: {failure.Message}", failure);
         }
     }
+
+    private bool TakesValue(string name) =>
+        Root.Options.Any(option => option.Name == name && option.Arity.MinimumNumberOfValues > 0);
 
     /// <summary>Checks a connection string. Messages do not contain it, because it may hold a password.</summary>
     private static string? CheckDatabase(string? database)

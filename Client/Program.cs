@@ -19,4 +19,4 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     if (code == 0) profile?.Keep();
     return code;
 });
-return await StrictCommandLine.RunAsync(arguments.Root, KvArguments.Split(args));
+return await StrictCommandLine.RunAsync(arguments.Root, arguments.Split(args));

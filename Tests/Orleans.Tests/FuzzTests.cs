@@ -330,7 +330,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         // kv never takes the word after a flag as the flag's value, because that word might start the command.
         protected override bool FlagsTakeWords => false;
 
-        protected override string[] Arrange(string[] arguments) => KvArguments.Split(arguments);
+        protected override string[] Arrange(string[] arguments) => _arguments.Split(arguments);
 
         protected override object Meaning(ParseResult parsed) => _arguments.Read(parsed);
 

@@ -50,7 +50,8 @@ public sealed class SecuritySettingsTests : IDisposable
     public void A_secret_on_a_command_line_is_refused_without_showing_it(params string[] arguments)
     {
         StrictCommandLine.Parse(new SiloArguments().Root, arguments, out string? silo);
-        StrictCommandLine.Parse(new KvArguments().Root, KvArguments.Split(arguments), out string? kv);
+        var tool = new KvArguments();
+        StrictCommandLine.Parse(tool.Root, tool.Split(arguments), out string? kv);
         Assert.Contains("-file", silo);
         Assert.Contains("no option", kv);
         Assert.DoesNotContain("hunter2", silo + kv);
