@@ -17,7 +17,7 @@ internal static class KvTool
     private const int BadStart = 2;
 
     /// <summary>How long refused connections are retried. The same as the default deadline of a call.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryLimit = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan ConnectRetry = TimeSpan.FromMilliseconds(250);
 
@@ -75,8 +75,9 @@ internal static class KvTool
 
     /// <summary>Reports a start that has not ended in time, and returns the exit code.</summary>
     /// <remarks>
-    /// Once connected, Orleans' client asks the gateway for the cluster's manifest, and repeats that for ever. The
-    /// request names the address that the client used, and a gateway ignores most others (dotnet/orleans#6420).
+    /// Once connected, Orleans' client asks the gateway for the cluster's manifest until it gets an answer. The request
+    /// names the address that the client used. A gateway answers only if that is its own address, or its port on a
+    /// loopback address (dotnet/orleans#6420).
     /// </remarks>
     /// <param name="problem">The last failure that may be due to TLS or the token; null if there was none.</param>
     private static async Task<int> GiveUpAsync(KvRequest request, string? problem)
@@ -123,7 +124,7 @@ internal static class KvTool
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {
             await Task.Delay(ConnectRetry, cancellationToken);
-            return security.Refusal is null && TimeProvider.System.GetElapsedTime(_start) < ConnectTimeout;
+            return security.Refusal is null && TimeProvider.System.GetElapsedTime(_start) < RetryLimit;
         }
     }
 }

@@ -56,7 +56,7 @@ internal sealed class Bundler(
             await Task.Yield();
         }
         List<List<WaitingBatch>> bundles = [.. leaving.GroupBy(static batch => batch.Way).SelectMany(Divide)];
-        // Lazy, so that an exception from planning is thrown where it fails the batches.
+        // Planning runs inside SendOrFailAsync, which passes any exception to the callers of the batches.
         var reads = new Lazy<WitnessedReads?>(() => planReads?.Invoke(bundles.FindAll(HoldsLinearizableReads)));
         foreach (List<WaitingBatch> bundle in bundles) _ = SendOrFailAsync(bundle, reads);
     }

@@ -25,8 +25,9 @@ public sealed record HistoryLoadOptions(IReadOnlyList<(string Partition, string 
         new([.. keys.Select(key => (PartitionOf(status, key), key))]);
 
     /// <summary>
-    /// So many callers that an Orleans client sends their calls in convoys and bundles. If several silos lead, it also
-    /// confirms their gets by witnesses. The keys are spread over all groups of a new cluster. There are no scans.
+    /// A load with so many callers that an Orleans client sends their calls in convoys and bundles. If several silos
+    /// lead, the client also confirms gets by witnesses. Of the calls, 95 % are gets, and the rest are puts and
+    /// compare-and-sets. The keys are spread over all groups of a new cluster.
     /// </summary>
     public static HistoryLoadOptions Busy(ClusterStatus status) =>
         For(status, [.. "#*07>ELSahov}".Select(first => $"{first}-busy")]) with
