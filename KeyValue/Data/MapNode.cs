@@ -30,8 +30,8 @@ internal abstract class MapNode(long stamp)
     private const int HeadBytes = 24;
 
     /// <summary>
-    /// The copy-on-write generation of this node. Invariant: a map modifies only nodes whose stamp equals the map's
-    /// current stamp. All other nodes may be shared with snapshots.
+    /// The copy-on-write generation of this node. From it the map knows whether a snapshot may share the node, which
+    /// it must then not modify.
     /// </summary>
     public readonly long Stamp = stamp;
 
@@ -365,8 +365,8 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     private long[]? _deadlines;
 
     /// <summary>
-    /// Marks the values that may be overwritten in place. Invariant: bit i is set only if the owning map allocated
-    /// value i after its last snapshot, so that nothing else can see the value.
+    /// Marks the values that may be overwritten in place. Invariant: in a leaf that the map may modify, bit i is set
+    /// only if nothing but the map and its lent snapshots can see value i.
     /// </summary>
     private ulong _ownValues;
 
@@ -388,17 +388,21 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         return copy;
     }
 
+    /// <summary>Takes over the values of the leaf that this one copies, which only lent snapshots still hold.</summary>
+    public void InheritValues(MapLeaf lent) => _ownValues = lent._ownValues;
+
     public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
 
     /// <summary>Replaces a value with a copy of the given one, and returns the growth in bytes.</summary>
-    public int SetValue(int at, ReadOnlySpan<byte> value, RowMark mark)
+    /// <param name="isLent">Whether a lent snapshot may see the present value.</param>
+    public int SetValue(int at, ReadOnlySpan<byte> value, RowMark mark, bool isLent)
     {
         SetMark(at, mark);
         ref byte[] present = ref Values[at];
         int length = present.Length;
         Bytes += value.Length - length;
         // Overwrite in place where possible, or hot keys would cause most of the garbage collector's work.
-        if (length == value.Length && (_ownValues & (1UL << at)) != 0) value.CopyTo(present);
+        if (!isLent && length == value.Length && (_ownValues & (1UL << at)) != 0) value.CopyTo(present);
         else present = value.ToArray();
         _ownValues |= 1UL << at;
         return value.Length - length;
@@ -483,7 +487,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     {
         next.Values[..next.Count].CopyTo(Values[Count..]);
         CopyMarks(next, 0, next.Count, Count);
-        // A leaf with an earlier stamp is shared with a snapshot, and so are its values.
+        // A leaf with another stamp may be shared with a snapshot, and so may its values.
         if (next.Stamp == Stamp) _ownValues |= next._ownValues << Count;
         Bytes += next.Bytes;
         AddKeys(next.Keys[..next.Count]);

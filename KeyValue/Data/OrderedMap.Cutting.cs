@@ -3,13 +3,6 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Cutting a map in two.</content>
 public sealed partial class OrderedMap
 {
-    private OrderedMap(MapNode root, long stamp)
-    {
-        _root = root;
-        _stamp = stamp;
-        _nodes = CountNodes(root);
-    }
-
     /// <summary>
     /// Moves all keys from <paramref name="key"/> onwards into a new map, and returns that map. Only the nodes on the
     /// path to the key are rebuilt; the other nodes are reused, and copied on the first write. The method visits only
@@ -19,11 +12,12 @@ public sealed partial class OrderedMap
     {
         Version++;
         (MapNode? below, MapNode? above) = Cut(_root, key);
-        // Both maps may now reach the old nodes, so neither may change them.
-        _stamp++;
-        var right = new OrderedMap(Collapse(above), _stamp);
+        MapNode rightRoot = Collapse(above);
+        var right = new OrderedMap(new OrderedMapSnapshot(rightRoot, _stamp, CountNodes(rightRoot)));
         _root = Collapse(below);
         _nodes = CountNodes(_root);
+        // Both maps may now reach the old nodes, so neither may change them.
+        ShareForEver(_stamp);
         return right;
     }
 

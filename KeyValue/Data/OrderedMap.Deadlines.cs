@@ -29,7 +29,7 @@ public sealed partial class OrderedMap
     private void ShiftDeadlines(MapNode node, long by)
     {
         if (node.EarliestDeadline == long.MaxValue) return;
-        Invariant.Require(node.Stamp == _stamp, "cannot shift deadlines in a node that a snapshot shares");
+        Invariant.Require(Owns(node), "cannot shift deadlines in a node that a snapshot shares");
         if (node is MapLeaf leaf)
         {
             leaf.ShiftDeadlines(by);

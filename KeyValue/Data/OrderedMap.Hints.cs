@@ -25,12 +25,12 @@ public sealed partial class OrderedMap
     {
         if (hint.Map != this || hint.OtherChanges != OtherChanges || mark.DeadlineMilliseconds != 0) return false;
         MapLeaf leaf = hint.Leaf!;
-        if (leaf.Stamp != _stamp) return false;
+        if (!Owns(leaf)) return false;
         int at = leaf.Find(key);
         if (at < 0 || leaf.Values[at].Length != value.Length) return false;
         Version++;
         _overwrites++;
-        leaf.SetValue(at, value, mark);
+        SetValue(leaf, at, value, mark);
         return true;
     }
 }

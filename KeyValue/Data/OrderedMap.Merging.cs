@@ -16,8 +16,8 @@ public sealed partial class OrderedMap
         ArgumentNullException.ThrowIfNull(other);
         if (other.Count == 0) return;
         Version++;
-        // Only nodes with the higher stamp are known to be unshared. All others may be in snapshots.
-        _stamp = Math.Max(_stamp, other._stamp);
+        // This map cannot tell which of the other's nodes are in snapshots, or when their loans end.
+        ShareForEver(Math.Max(_stamp, other._stamp));
         if (Count == 0)
         {
             (_root, _nodes) = (other._root, other._nodes);

@@ -17,7 +17,6 @@ public sealed partial class OrderedMap
     private const int EntryOverheadBytes = (2 * ArrayOverheadBytes) + 4;
 
     private MapNode _root;
-    private long _stamp = 1;
     private long _nodes;
 
     // The last write added the greatest key, so the next one probably does too, as in a restore.
@@ -42,7 +41,7 @@ public sealed partial class OrderedMap
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         _root = snapshot.Root;
-        _stamp = snapshot.Stamp + 1;
+        ShareForEver(snapshot.Stamp);
         _nodes = snapshot.Nodes;
     }
 
@@ -91,7 +90,7 @@ public sealed partial class OrderedMap
         int found = leaf.Find(key);
         if (found >= 0)
         {
-            int growth = leaf.SetValue(found, value, mark);
+            int growth = SetValue(leaf, found, value, mark);
             if (growth != 0) path.Grow(0, growth);
             return false;
         }
@@ -122,15 +121,6 @@ public sealed partial class OrderedMap
             _nodes--;
         }
         return true;
-    }
-
-    /// <summary>
-    /// Returns an immutable view of the map in constant time. Afterwards, each node is copied the first time that a
-    /// write modifies it.
-    /// </summary>
-    public OrderedMapSnapshot Snapshot()
-    {
-        return new OrderedMapSnapshot(_root, _stamp++, _nodes);
     }
 
     /// <summary>A cursor over the map as it is now, usable until the next write.</summary>
@@ -172,12 +162,6 @@ public sealed partial class OrderedMap
         ((MapLeaf)node).Insert(node.Count, key.ToArray(), value.ToArray(), mark);
         path.Grow(1, key.Length + value.Length);
         return true;
-    }
-
-    private MapNode Own(ref MapNode node)
-    {
-        if (node.Stamp != _stamp) node = node.CopyFor(_stamp);
-        return node;
     }
 
     /// <summary>

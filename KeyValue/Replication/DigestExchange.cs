@@ -26,6 +26,9 @@ internal sealed class DigestExchange(Replica replica)
     // leader that must remove them.
     private readonly List<ReplicaPlacement> _outvoted = [];
     private GroupComparison? _comparison;
+
+    // The state at the latest comparison's entry; null once this replica has its digest.
+    private StateLoan? _loan;
     private Term _term;
     private TimeSpan _begunAt = replica.Now;
 
@@ -70,8 +73,10 @@ internal sealed class DigestExchange(Replica replica)
         _begunAt = replica.Now;
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
+        _loan?.End();
+        _loan = state.Lend();
         // Use the merge encoding, because it holds only the data, without members and log position.
-        ReadLater(_comparison, new GroupStateEncoder(state.Snapshot().ForMerge()), digest: 0);
+        ReadLater(_comparison, new GroupStateEncoder(_loan.Snapshot.ForMerge()), digest: 0);
     }
 
     /// <summary>
@@ -126,8 +131,14 @@ internal sealed class DigestExchange(Replica replica)
         int filled = content.Fill(slice.AsSpan(0, SliceBytes));
         digest = Crc32C.Append(digest, slice.AsSpan(0, filled));
         ArrayPool<byte>.Shared.Return(slice);
-        if (filled == SliceBytes) ReadLater(comparison, content, digest);
-        else if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
+        if (filled == SliceBytes)
+        {
+            ReadLater(comparison, content, digest);
+            return;
+        }
+        _loan!.End();
+        _loan = null;
+        if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
     }
 
     /// <summary>

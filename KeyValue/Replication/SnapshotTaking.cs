@@ -20,6 +20,9 @@ internal sealed class SnapshotTaking
     // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
 
+    // The state that is being written to a file; null if no snapshot is under way.
+    private StateLoan? _loan;
+
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
     {
         _replica = replica;
@@ -37,7 +40,7 @@ internal sealed class SnapshotTaking
     /// </summary>
     public bool IsSplitOff { get; private set; }
 
-    public bool IsUnderWay { get; private set; }
+    public bool IsUnderWay => _loan is not null;
 
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
@@ -103,9 +106,9 @@ internal sealed class SnapshotTaking
 
     public void Take()
     {
-        IsUnderWay = true;
+        _loan = _replica.State.Lend();
         _replica.State.LoadedBytes = 0;
-        _ = TakeAsync(_replica.State.Snapshot(), _replica.State.LastApplied, _logBytesApplied);
+        _ = TakeAsync(_loan.Snapshot, _replica.State.LastApplied, _logBytesApplied);
     }
 
     /// <summary>
@@ -168,7 +171,7 @@ internal sealed class SnapshotTaking
     /// </summary>
     private void OnNotWritten(EntryId last, string reason)
     {
-        IsUnderWay = false;
+        EndLoan();
         _replica.Snapshots.Sender.EndAwaiting();
         // The leader may have sent a newer snapshot in the meantime.
         if (_replica.Storage.Snapshot is { } newer && newer.Last.Index >= last.Index) return;
@@ -177,7 +180,7 @@ internal sealed class SnapshotTaking
 
     private void OnTaken(SnapshotFile file, long logBytes)
     {
-        IsUnderWay = false;
+        EndLoan();
         _logBytesAtSnapshot = Math.Max(_logBytesAtSnapshot, logBytes);
         _lengthBytes = file.LengthBytes;
         _trouble.Forget();
@@ -190,9 +193,15 @@ internal sealed class SnapshotTaking
 
     private void OnAbandoned(string reason)
     {
-        IsUnderWay = false;
+        EndLoan();
         _replica.Snapshots.Sender.EndAwaiting();
         ReplicaLog.SnapshotEnded(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, reason);
+    }
+
+    private void EndLoan()
+    {
+        _loan!.End();
+        _loan = null;
     }
 
     /// <summary>

@@ -144,9 +144,13 @@ public sealed partial class GroupState
     }
 
     /// <summary>An immutable copy of the current state. Costs one reference per session.</summary>
-    public GroupStateSnapshot Snapshot()
+    public GroupStateSnapshot Snapshot() => SnapshotWith(Array.ConvertAll(_families, family => family.Snapshot()));
+
+    /// <summary>Like <see cref="Snapshot"/>, for a reader that says when it is done.</summary>
+    internal StateLoan Lend() => new(SnapshotWith(Array.ConvertAll(_families, family => family.Lend())), _families);
+
+    private GroupStateSnapshot SnapshotWith(OrderedMapSnapshot[] families)
     {
-        var families = Array.ConvertAll(_families, family => family.Snapshot());
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSnapshot) ? [] : [.. _sessions.All];
         return new GroupStateSnapshot(Descriptor, Limits, LastApplied, GroupTimeMilliseconds, _sessions.NextNumber,
             sessions, _sessions.TakeStamp(), families, MemoryBytes, [.. _sessions.Forgotten], Merges, Level,
