@@ -109,6 +109,7 @@ internal sealed class SnapshotTaking
         _loan = _replica.State.Lend();
         _replica.State.LoadedBytes = 0;
         _ = TakeAsync(_loan.Snapshot, _replica.State.LastApplied, _logBytesApplied);
+        if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _loan.End();
     }
 
     /// <summary>

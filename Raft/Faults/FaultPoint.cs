@@ -259,6 +259,12 @@ internal enum FaultPoint
     /// <summary>Snapshots leave out the sessions. Breaks: sessions are in snapshots.</summary>
     SessionsLostInSnapshot,
 
+    /// <summary>
+    /// A replica ends the loan of its state before the snapshot file is written. Breaks: a row is never overwritten in
+    /// place while a snapshot can read it.
+    /// </summary>
+    LoanEndsBeforeSnapshotIsWritten,
+
     /// <summary>A split-off group has none of the sessions. Breaks: sessions travel with a split.</summary>
     SessionsLostInSplit,
 

@@ -133,7 +133,7 @@ public sealed class SimulationTests
         time.Advance(TimeSpan.FromMilliseconds(5));
         Assert.Equal(Content(10), disk.ReadAll("a"));
         time.Advance(TimeSpan.FromMilliseconds(50));
-        Assert.Equal(["flushed 11", "written 12"], done);
+        Assert.Equal(["flushed 12", "written 13"], done);
     }
 
     [Fact]
@@ -143,14 +143,17 @@ public sealed class SimulationTests
         var time = new VirtualTime(scheduler);
         var disk = new SimulatedDisk(3);
         disk.SlowDown(time, TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(20));
-        var took = new List<TimeSpan>();
+        List<TimeSpan> took = [], creations = [];
         var order = new List<int>();
         TimeSpan Timed(Func<IDiskFile, Task> work)
         {
             TimeSpan start = time.Now, end = start;
             _ = scheduler.Start(async () =>
             {
-                await work(await disk.OpenAsync("a", create: true));
+                IDiskFile file = await disk.OpenAsync("a", create: true);
+                creations.Add(time.Now - start);
+                start = time.Now;
+                await work(file);
                 end = time.Now;
             });
             time.Advance(TimeSpan.FromSeconds(5));
@@ -158,7 +161,7 @@ public sealed class SimulationTests
         }
 
         for (int i = 0; i < 20; i++) took.Add(Timed(file => file.WriteAsync(0, new byte[10]).AsTask()));
-        Assert.All(took, t => Assert.InRange(t.TotalMilliseconds, 5, 20));
+        Assert.All(took.Concat(creations), t => Assert.InRange(t.TotalMilliseconds, 5, 20));
         Assert.True(took.Distinct().Count() > 10);
         Assert.InRange(Timed(file => file.WriteAndFlushAsync(0, new byte[10]).AsTask()).TotalMilliseconds, 10, 40);
         Assert.Equal(TimeSpan.Zero, Timed(file => file.ReadAsync(0, new byte[10]).AsTask()));

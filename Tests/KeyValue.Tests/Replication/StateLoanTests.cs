@@ -11,12 +11,18 @@ namespace Orleans.Raft.KeyValue.Tests.Replication;
 /// </summary>
 public sealed class StateLoanTests
 {
-    private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions());
+    private readonly StoreCluster _cluster;
     private readonly KvClient _client;
     private readonly Replica _leader;
 
     public StateLoanTests()
+        : this(faults: default)
     {
+    }
+
+    internal StateLoanTests(FaultPoints faults)
+    {
+        _cluster = StoreCluster.Start(new StoreClusterOptions { Faults = faults });
         _client = _cluster.CreateClient();
         // The first row fills more than one piece of a snapshot, so the others are read later.
         _cluster.Put(_client, "a", new string('x', 300_000));
@@ -40,7 +46,8 @@ public sealed class StateLoanTests
         WaitForSnapshot();
         GroupState written = _cluster.Run(
             () => SnapshotFiles.LoadAsync(_leader.Storage, _leader.Storage.Snapshot!, _leader.State.Limits, default));
-        Assert.Equal("old", Bytes.Text(StoredValue(written, "b")));
+        string value = Bytes.Text(StoredValue(written, "b"));
+        Assert.True(value == "old", $"the snapshot holds '{value}'");
         RequireOverwrittenInPlace();
     }
 

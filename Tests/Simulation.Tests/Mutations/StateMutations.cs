@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.KeyValue.Tests.Replication;
 using Orleans.Raft.KeyValue.Tests.State;
 
 namespace Orleans.Raft.Mutations;
@@ -31,6 +32,11 @@ public sealed class StateMutations
         AnswerStatus answer = Restore(group.State, faults).Write(session, 2, 1, AppendX).Status;
         Assert.True(answer == AnswerStatus.Ok, $"the restored state answers {answer}");
     });
+
+    [Fact]
+    public void Detects_a_snapshot_that_holds_a_later_write() => Mutation.IsFound(
+        FaultPoint.LoanEndsBeforeSnapshotIsWritten, "the snapshot holds 'new'",
+        faults => new StateLoanTests(faults).A_snapshot_file_does_not_hold_a_write_that_came_while_it_was_written());
 
     [Fact]
     public void Detects_key_ownership_checked_on_proposal_instead_of_on_apply() => Mutation.IsFound(

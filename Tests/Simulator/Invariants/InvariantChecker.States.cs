@@ -54,8 +54,11 @@ internal sealed partial class InvariantChecker
         NoteMerges(group, record, node, replica);
         NoteRange(group, node, state.Descriptor);
         record.Sessions = (record.Sessions.Now, state.SessionCount);
-        if (record.Applied.Value % DigestEvery == 0)
-            CompareState(group, node, record.Applied, state.Snapshot().Digest());
+        if (record.Applied.Value % DigestEvery != 0) return;
+        // A kept snapshot would stop the state from overwriting rows in place, and so hide mistakes in that.
+        StateLoan loan = state.Lend();
+        CompareState(group, node, record.Applied, loan.Snapshot.Digest());
+        loan.End();
     }
 
     private void NoteRange(GroupRecord group, NodeName node, GroupDescriptor descriptor)

@@ -47,8 +47,8 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     private long UsedBytes => _names.Files.Sum(path => (long)Existing(path).Length);
 
     /// <summary>
-    /// Called for each operation on a file. The operation completes when the returned task does, and a flush takes
-    /// effect only then.
+    /// Called for the creation of a file and for each operation on one. The operation completes when the returned task
+    /// does, and a flush takes effect only then.
     /// </summary>
     public Func<DiskOperation, ValueTask>? Latency { get; set; }
 
@@ -107,8 +107,8 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     }
 
     /// <summary>
-    /// Gives later writes and flushes a latency in the given range, drawn from the disk's seed. They have none if
-    /// <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.
+    /// Gives later writes, flushes and creations of files a latency in the given range, drawn from the disk's seed. They
+    /// have none if <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.
     /// </summary>
     public void SlowDown(VirtualTime time, TimeSpan least, TimeSpan most)
     {
@@ -118,9 +118,11 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
             return;
         }
         var latencies = new Random(seed ^ 0x1a7e);
-        Latency = operation => operation.Kind is DiskOperationKind.Write or DiskOperationKind.Flush
-            ? new ValueTask(time.AfterAsync(least + (most - least) * latencies.NextDouble()))
-            : ValueTask.CompletedTask;
+        // A slow creation lets a replica apply entries before it encodes even a small snapshot.
+        Latency = operation =>
+            operation.Kind is DiskOperationKind.Write or DiskOperationKind.Flush or DiskOperationKind.Create
+                ? new ValueTask(time.AfterAsync(least + (most - least) * latencies.NextDouble()))
+                : ValueTask.CompletedTask;
     }
 
     /// <summary>Refuses all operations on paths with this prefix.</summary>
@@ -272,7 +274,14 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
         }
     }
 
-    public ValueTask<IDiskFile> OpenAsync(string path, bool create)
+    public async ValueTask<IDiskFile> OpenAsync(string path, bool create)
+    {
+        SimulatedFile file = Open(path, create);
+        if (create && Latency is { } latency) await latency(new DiskOperation(DiskOperationKind.Create, path, 0));
+        return file;
+    }
+
+    private SimulatedFile Open(string path, bool create)
     {
         lock (_lock)
         {
@@ -280,7 +289,7 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
             if (!_names.Exists(SimulatedDirectory.ParentOf(path))) throw Failure(DiskFailure.NotFound, "open", path);
             if (create) _names.Put(path, new SimulatedContent());
             SimulatedContent content = _names.Find(path) ?? throw Failure(DiskFailure.NotFound, "open", path);
-            return new(new SimulatedFile(this, path, content, _life));
+            return new SimulatedFile(this, path, content, _life);
         }
     }
 
