@@ -388,8 +388,8 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         return copy;
     }
 
-    /// <summary>Takes over the values of the leaf that this one copies, which only lent snapshots still hold.</summary>
-    public void InheritValues(MapLeaf lent) => _ownValues = lent._ownValues;
+    /// <summary>Takes over the right to overwrite values from the lent leaf that this one copies.</summary>
+    public void InheritOwnership(MapLeaf lent) => _ownValues = lent._ownValues;
 
     public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
 

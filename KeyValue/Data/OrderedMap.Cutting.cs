@@ -16,7 +16,7 @@ public sealed partial class OrderedMap
         var right = new OrderedMap(new OrderedMapSnapshot(rightRoot, _stamp, CountNodes(rightRoot)));
         _root = Collapse(below);
         _nodes = CountNodes(_root);
-        // Both maps may now reach the old nodes, so neither may change them.
+        // The new map cannot know this map's snapshots and loans. Both maps therefore treat all old nodes as shared.
         ShareForEver(_stamp);
         return right;
     }

@@ -4,8 +4,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <content>
 /// Which nodes and values the map shares with snapshots. A snapshot is either kept for ever, or lent. Once all loans
-/// have ended, the map again changes in place what it shared only with them. Otherwise each snapshot file would make
-/// the map replace its rows one by one, and the garbage collector would pause to move them.
+/// have ended, the map again changes in place what it shared only with them. That spares the garbage collector a copy
+/// of every row that is overwritten between two snapshot files.
 /// </content>
 public sealed partial class OrderedMap
 {
@@ -15,6 +15,7 @@ public sealed partial class OrderedMap
     /// <summary>Invariant: a node with this stamp or a higher one is shared at most with lent snapshots.</summary>
     private long _firstUnkeptStamp = 1;
 
+    /// <summary>The number of lent snapshots that may still be read.</summary>
     private int _loans;
 
     /// <summary>
@@ -48,6 +49,7 @@ public sealed partial class OrderedMap
     /// <summary>From now on, no node with this stamp or a lower one is changed in place.</summary>
     private void ShareForEver(long stamp) => _firstUnkeptStamp = _stamp = stamp + 1;
 
+    /// <summary>Whether the map may change a node in place, because no snapshot can read it.</summary>
     private bool Owns(MapNode node) => node.Stamp >= (_loans == 0 ? _firstUnkeptStamp : _stamp);
 
     /// <summary>Replaces a node with a copy if it is shared.</summary>
@@ -56,7 +58,8 @@ public sealed partial class OrderedMap
         if (Owns(node)) return node;
         MapNode shared = node;
         node = shared.CopyFor(_stamp);
-        if (shared is MapLeaf lent && lent.Stamp >= _firstUnkeptStamp) ((MapLeaf)node).InheritValues(lent);
+        // Only loans hold such a leaf's values, and SetValue overwrites none of them until all loans have ended.
+        if (shared is MapLeaf leaf && leaf.Stamp >= _firstUnkeptStamp) ((MapLeaf)node).InheritOwnership(leaf);
         return node;
     }
 

@@ -3,7 +3,10 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>An <see cref="OrderedMap"/> as it was at one moment. Never changes; may be read from any thread.</summary>
+/// <summary>
+/// An <see cref="OrderedMap"/> as it was at one moment; may be read from any thread. It never changes, unless it was
+/// only lent and the loan has ended.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OrderedMapSnapshot
 {

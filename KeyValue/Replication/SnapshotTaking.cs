@@ -106,6 +106,7 @@ internal sealed class SnapshotTaking
 
     public void Take()
     {
+        Invariant.Require(!IsUnderWay, "cannot take a snapshot while another is under way");
         _loan = _replica.State.Lend();
         _replica.State.LoadedBytes = 0;
         _ = TakeAsync(_loan.Snapshot, _replica.State.LastApplied, _logBytesApplied);

@@ -3,7 +3,10 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A <see cref="GroupState"/> as it was at one moment. Never changes; may be read from any thread.</summary>
+/// <summary>
+/// A <see cref="GroupState"/> as it was at one moment; may be read from any thread. It never changes, unless it was
+/// only lent and the loan has ended.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GroupStateSnapshot
 {

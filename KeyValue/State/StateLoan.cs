@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A snapshot of a <see cref="GroupState"/> that is read once and then given back, which makes later writes cheaper. A
-/// loan that never ends is safe, but slows every overwrite.
+/// A snapshot of a <see cref="GroupState"/> that is read once and then given back, which makes later writes cheaper.
+/// Until then every overwrite allocates its value. A loan that never ends is safe.
 /// </summary>
 internal sealed class StateLoan(GroupStateSnapshot snapshot, OrderedMap[] families)
 {

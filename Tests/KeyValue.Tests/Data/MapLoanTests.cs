@@ -32,6 +32,28 @@ public sealed class MapLoanTests
     }
 
     [Fact]
+    public void A_hint_stays_refused_if_its_leaf_was_copied_during_a_loan()
+    {
+        OrderedMap map = Filled();
+        LeafHint hint = map.HintTo(map.LeafOf(KeyOf(0)));
+        map.Lend();
+        Set(map, row: 1, value: 1);
+        map.EndLoan();
+        Assert.False(map.TryOverwrite(hint, KeyOf(0), BitConverter.GetBytes(1), default));
+    }
+
+    [Fact]
+    public void Writes_to_both_halves_of_a_cut_leave_a_loan_unchanged()
+    {
+        OrderedMap map = Filled();
+        OrderedMapSnapshot lent = map.Lend();
+        for (int row = 0; row < Rows; row += 10) Set(map, row, value: 1);
+        OrderedMap right = map.CutFrom(KeyOf(Rows / 2));
+        for (int row = 0; row < Rows; row++) Set(row < Rows / 2 ? map : right, row, value: 2);
+        Assert.Equal(new int[Rows], Content(lent.Cursor()).Select(row => row.Value));
+    }
+
+    [Fact]
     public void A_join_leaves_a_loan_of_the_other_map_unchanged()
     {
         OrderedMap map = new(), other = Filled();
@@ -46,7 +68,7 @@ public sealed class MapLoanTests
     [InlineData(1, 30)]
     [InlineData(2, 300)]
     [InlineData(3, 6_000)]
-    public void Kept_and_lent_snapshots_stay_as_they_were_in_any_order_of_loans_cuts_and_joins(int seed, int rows)
+    public void Kept_and_lent_snapshots_stay_as_they_were_in_any_order_of_loans(int seed, int rows)
     {
         var random = new Random(seed);
         var map = new OrderedMap();

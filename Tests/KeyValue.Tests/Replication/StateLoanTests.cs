@@ -77,6 +77,7 @@ public sealed class StateLoanTests
             return _leader.ExecuteAsync(PutOf(session, 1, "b", "new"));
         });
         _cluster.RunFor(Seconds(1));
+        Assert.Equal("new", Bytes.Text(StoredValue(_leader.State, "b")));
         Assert.Equal(expected, GroupComparison.Decode(_leader.Maintenance.Digests.Report()).DigestOf(_leader.Id));
         RequireOverwrittenInPlace();
     }

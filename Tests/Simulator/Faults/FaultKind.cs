@@ -65,7 +65,7 @@ public enum FaultKind
     /// <summary>Some frames take so long that many later ones overtake them.</summary>
     LongTail,
 
-    /// <summary>Every write and flush on a node's disk is slow.</summary>
+    /// <summary>Every write, flush and creation of a file on a node's disk is slow.</summary>
     SlowDisk,
 
     /// <summary>A node's disk does not answer flushes for a while.</summary>

@@ -107,8 +107,8 @@ public sealed class SimulatedDisk(int seed = 0) : IDisk, ISimulatedMedium
     }
 
     /// <summary>
-    /// Gives later writes, flushes and creations of files a latency in the given range, drawn from the disk's seed. They
-    /// have none if <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.
+    /// Gives later writes, flushes and creations of files a latency in the given range, drawn from the disk's seed.
+    /// They have none if <paramref name="most"/> is zero. Replaces <see cref="Latency"/>.
     /// </summary>
     public void SlowDown(VirtualTime time, TimeSpan least, TimeSpan most)
     {
