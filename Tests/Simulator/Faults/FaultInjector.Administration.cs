@@ -222,8 +222,10 @@ internal sealed partial class FaultInjector
         return true;
     }
 
-    /// <summary>Gives a node with a lost or damaged disk an empty one. It joins under its old name once its old
-    /// replicas are removed.</summary>
+    /// <summary>
+    /// Replaces a node whose disk is lost, damaged or an old copy. It joins under its old name, with an empty disk, once
+    /// its old replicas are removed.
+    /// </summary>
     private async Task ReplaceAsync(NodeName name)
     {
         await _administrator.DelayAsync(TimeSpan.FromSeconds(1));
@@ -231,7 +233,9 @@ internal sealed partial class FaultInjector
         await BetweenStepsAsync(() =>
         {
             _cluster.CrashNode(name);
-            _cluster.ReplaceNode(name);
+            // Keep a disk that is empty already. A late hello may have made it the node's new disk, and the cluster
+            // would then rightly refuse another one.
+            if (LostBy != FaultKind.LostDisk) _cluster.ReplaceNode(name);
             CalmDisk(name);
             _loss.End();
         });
