@@ -1,0 +1,205 @@
+using System.Runtime.CompilerServices;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Holds values. Invariant: only a root leaf is empty.</summary>
+internal sealed class MapLeaf(long stamp) : MapNode(stamp)
+{
+    private const int FetchedKeyBytes = 64;
+    private const int FetchedValueBytes = 320;
+
+    private ValueArray _values;
+    private VersionArray _versions;
+
+    /// <summary>The deadline of each row, 0 for none. Null until a row in this leaf has one.</summary>
+    private long[]? _deadlines;
+
+    /// <summary>
+    /// Marks the values that may be overwritten in place. Invariant: in a leaf that the map may modify, bit i is set
+    /// only if nothing but the map and its lent snapshots can see value i.
+    /// </summary>
+    private ulong _ownValues;
+
+    public Span<byte[]> Values => _values;
+
+    public override int Entries => Count;
+
+    public override bool IsEmpty => Count == 0;
+
+    public override MapLeaf CopyFor(long stamp)
+    {
+        var copy = new MapLeaf(stamp);
+        copy.CopyKeys(this);
+        copy._values = _values;
+        copy._versions = _versions;
+        copy._deadlines = (long[]?)_deadlines?.Clone();
+        copy.EarliestDeadline = EarliestDeadline;
+        copy.Bytes = Bytes;
+        return copy;
+    }
+
+    /// <summary>Takes over the right to overwrite values from the lent leaf that this one copies.</summary>
+    public void InheritOwnership(MapLeaf lent) => _ownValues = lent._ownValues;
+
+    public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
+
+    /// <summary>Replaces a value with a copy of the given one, and returns the growth in bytes.</summary>
+    /// <param name="isLent">Whether a lent snapshot may see the present value.</param>
+    public int SetValue(int at, ReadOnlySpan<byte> value, RowMark mark, bool isLent)
+    {
+        SetMark(at, mark);
+        ref byte[] present = ref Values[at];
+        int length = present.Length;
+        Bytes += value.Length - length;
+        // Overwrite in place where possible, or hot keys would cause most of the garbage collector's work.
+        if (!isLent && length == value.Length && (_ownValues & (1UL << at)) != 0) value.CopyTo(present);
+        else present = value.ToArray();
+        _ownValues |= 1UL << at;
+        return value.Length - length;
+    }
+
+    /// <summary>Prefetches the start of a value. The processor fetches the rest once the start is read.</summary>
+    public void FetchValue(int at) => Prefetch.Part(Values[at], 0, FetchedValueBytes);
+
+    /// <summary>Prefetches the start of a key.</summary>
+    public void FetchKey(int at) => Prefetch.Part(Keys[at], 0, FetchedKeyBytes);
+
+    /// <summary>Prefetches a row's version.</summary>
+    public void FetchMark(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
+    public void Insert(int at, byte[] key, byte[] value, RowMark mark)
+    {
+        Bytes += key.Length + value.Length;
+        OpenGap(Values, at, Count);
+        Values[at] = value;
+        OpenGap<ulong>(_versions, at, Count);
+        if (_deadlines is not null) OpenGap<long>(_deadlines, at, Count);
+        SetMark(at, mark);
+        ulong below = _ownValues & Below(at);
+        _ownValues = below | ((_ownValues ^ below) << 1) | (1UL << at);
+        InsertKey(at, key);
+    }
+
+    public void RemoveAt(int at)
+    {
+        Bytes -= BytesAt(at);
+        CloseGap(Values, at, Count);
+        CloseGap<ulong>(_versions, at, Count);
+        if (_deadlines is not null) CloseGap<long>(_deadlines, at, Count);
+        ulong below = _ownValues & Below(at);
+        _ownValues = below | ((_ownValues >> 1) & ~Below(at));
+        RemoveKey(at);
+    }
+
+    /// <summary>Moves the upper half into a new leaf, which is returned.</summary>
+    public MapLeaf Split()
+    {
+        int middle = Count / 2;
+        var right = new MapLeaf(Stamp);
+        right.AddKeys(Keys[middle..Count]);
+        Values[middle..Count].CopyTo(right.Values);
+        Values[middle..Count].Clear();
+        right.CopyMarks(this, middle, Count, 0);
+        _deadlines?.AsSpan(middle).Clear();
+        right._ownValues = _ownValues >> middle;
+        _ownValues &= Below(middle);
+        CutKeys(middle);
+        right.Bytes = right.BytesOf(0, right.Count);
+        Bytes -= right.Bytes;
+        return right;
+    }
+
+    /// <summary>The bytes of the keys and values in a range of indexes.</summary>
+    public long BytesOf(int first, int end)
+    {
+        long bytes = 0;
+        for (int i = first; i < end; i++) bytes += BytesAt(i);
+        return bytes;
+    }
+
+    private int BytesAt(int at) => Keys[at].Length + Values[at].Length;
+
+    /// <summary>Copies a range of entries into a new leaf that no map may modify; null if the range is empty.</summary>
+    public MapLeaf? Part(int first, int end)
+    {
+        if (first == end) return null;
+        var part = new MapLeaf(Stamp);
+        part.AddKeys(Keys[first..end]);
+        Values[first..end].CopyTo(part.Values);
+        part.CopyMarks(this, first, end, 0);
+        part.Bytes = part.BytesOf(0, part.Count);
+        return part;
+    }
+
+    /// <summary>Appends all entries of the next leaf.</summary>
+    public void Merge(MapLeaf next)
+    {
+        next.Values[..next.Count].CopyTo(Values[Count..]);
+        CopyMarks(next, 0, next.Count, Count);
+        // A leaf with another stamp may be shared with a snapshot, and so may its values.
+        if (next.Stamp == Stamp) _ownValues |= next._ownValues << Count;
+        Bytes += next.Bytes;
+        AddKeys(next.Keys[..next.Count]);
+    }
+
+    /// <summary>How many rows have a deadline.</summary>
+    public int DeadlineCount => _deadlines is null ? 0 : Count - _deadlines.AsSpan(0, Count).Count(0);
+
+    /// <summary>Recomputes the exact earliest deadline from the rows.</summary>
+    public void MeasureDeadlines()
+    {
+        long earliest = long.MaxValue;
+        foreach (long deadline in _deadlines.AsSpan())
+            if (deadline != 0) earliest = Math.Min(earliest, deadline);
+        EarliestDeadline = earliest;
+    }
+
+    /// <summary>Shifts all deadlines, clamping them to the valid range.</summary>
+    public void ShiftDeadlines(long by)
+    {
+        foreach (ref long deadline in _deadlines.AsSpan())
+            if (deadline != 0)
+                deadline = by > long.MaxValue - 1 - deadline ? long.MaxValue - 1 : Math.Max(1, deadline + by);
+        MeasureDeadlines();
+    }
+
+    private void SetMark(int at, RowMark mark)
+    {
+        _versions[at] = mark.Version;
+        if (mark.DeadlineMilliseconds != 0) SetDeadline(at, mark.DeadlineMilliseconds);
+        else if (_deadlines is not null) _deadlines[at] = 0;
+    }
+
+    private void SetDeadline(int at, long deadline)
+    {
+        _deadlines ??= new long[Capacity];
+        _deadlines[at] = deadline;
+        EarliestDeadline = Math.Min(EarliestDeadline, deadline);
+    }
+
+    /// <summary>Copies versions and deadlines from a range of another leaf into unused slots of this one.</summary>
+    private void CopyMarks(MapLeaf source, int first, int end, int to)
+    {
+        ((ReadOnlySpan<ulong>)source._versions)[first..end].CopyTo(((Span<ulong>)_versions)[to..]);
+        if (source._deadlines is null) return;
+        _deadlines ??= new long[Capacity];
+        source._deadlines.AsSpan(first..end).CopyTo(_deadlines.AsSpan(to));
+        MeasureDeadlines();
+    }
+
+    /// <summary>A mask of the bits below an index, which must be less than <see cref="MapNode.Capacity"/>.</summary>
+    private static ulong Below(int at) => (1UL << at) - 1;
+
+    [InlineArray(Capacity)]
+    private struct ValueArray
+    {
+        private byte[] _item;
+    }
+
+    [InlineArray(Capacity)]
+    private struct VersionArray
+    {
+        private ulong _item;
+    }
+}
