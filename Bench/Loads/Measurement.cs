@@ -14,10 +14,16 @@ internal sealed record Measurement(double PerSecond, double P50Milliseconds, dou
     double P999Milliseconds, long Errors, string? FirstError, double? LoadShare, double? BusyShare,
     double? CpuMicroseconds)
 {
+    /// <summary>The time of the slowest operation; null if another process made the load.</summary>
+    public double? SlowestMilliseconds { get; init; }
+
     public static Measurement From(LoadResult result, double? loadShare, double? busyShare, double? cpuMicroseconds) =>
         new(result.OperationsPerSecond, result.Latency.QuantileMilliseconds(0.5),
             result.Latency.QuantileMilliseconds(0.99), result.Latency.QuantileMilliseconds(0.999), result.Errors,
-            result.FirstError?.Message, loadShare, busyShare, cpuMicroseconds);
+            result.FirstError?.Message, loadShare, busyShare, cpuMicroseconds)
+        {
+            SlowestMilliseconds = result.Latency.MaxNanoseconds / 1e6,
+        };
 
     public override string ToString() =>
         $"{PerSecond,9:N0}/s, p50 {P50Milliseconds:0.000} ms, p99 {P99Milliseconds:0.000} ms, "

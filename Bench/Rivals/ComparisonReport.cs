@@ -29,7 +29,7 @@ internal sealed class ComparisonReport
             + "same round.");
         foreach (IGrouping<string, ComparedRun> work in _runs.GroupBy(run => run.Work))
         {
-            var table = new MarkdownTable(work.Key, "per second", "ratio", "p50 ms", "ratio", "p99 ms",
+            var table = new MarkdownTable(work.Key, "per second", "ratio", "p50 ms", "ratio", "p99 ms", "slowest ms",
                 "server us each", "client us each", "errors");
             IGrouping<string, ComparedRun>[] stores = [.. work.GroupBy(run => run.Store)];
             foreach (IGrouping<string, ComparedRun> store in stores) table.Add(Row(store, stores[0]));
@@ -44,8 +44,9 @@ internal sealed class ComparisonReport
         [
             runs.Key, Figure(run => run.Measured.PerSecond, "N0"), Ratio(run => run.Measured.PerSecond),
             Figure(run => run.Measured.P50Milliseconds, "0.00"), Ratio(run => run.Measured.P50Milliseconds),
-            Figure(run => run.Measured.P99Milliseconds, "0.0"), Figure(run => run.ServerMicroseconds, "0.0"),
-            Figure(run => run.ClientMicroseconds, "0.0"), $"{runs.Sum(run => run.Measured.Errors)}",
+            Figure(run => run.Measured.P99Milliseconds, "0.0"), Figure(run => run.Measured.SlowestMilliseconds, "0"),
+            Figure(run => run.ServerMicroseconds, "0.0"), Figure(run => run.ClientMicroseconds, "0.0"),
+            $"{runs.Sum(run => run.Measured.Errors)}",
         ];
 
         string Figure(Func<ComparedRun, double?> read, string format) => Samples.Of(runs.Select(read)).ToString(format);

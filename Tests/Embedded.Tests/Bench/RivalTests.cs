@@ -15,14 +15,17 @@ public sealed class RivalTests
         foreach ((string store, int rate) in
             new[] { ("ours", 100), ("other", 10), ("other", 100), ("ours", 200), ("ours", 300), ("other", 50) })
         {
-            var measured = new Measurement(rate, 1, 2, 3, Errors: rate == 10 ? 7 : 0, null, null, null, null);
+            var measured = new Measurement(rate, 1, 2, 3, Errors: rate == 10 ? 7 : 0, null, null, null, null)
+            {
+                SlowestMilliseconds = rate + 1,
+            };
             report.Add(new ComparedRun(store, LoadKind.Put, 256, measured, null, null));
         }
         using var output = new StringWriter();
         report.Write(output);
         string[] row = output.ToString().Trim().Split('\n')[^1].Split('|', StringSplitOptions.TrimEntries);
         Assert.Equal(["other", "50 (10 - 100)", "6.00 (2.00 - 10.00)"], row[1..4]);
-        Assert.Equal(["not measured", "7"], row[^3..^1]);
+        Assert.Equal(["51 (11 - 101)", "not measured", "not measured", "7"], row[^5..^1]);
         Assert.True(report.HasErrors);
     }
 
