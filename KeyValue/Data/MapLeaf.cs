@@ -14,11 +14,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     /// <summary>The deadline of each row, 0 for none. Null until a row in this leaf has one.</summary>
     private long[]? _deadlines;
 
-    /// <summary>
-    /// Marks the values that may be overwritten in place. Invariant: in a leaf that the map may modify, bit i is set
-    /// only if nothing but the map and its lent snapshots can see value i.
-    /// </summary>
-    private ulong _ownValues;
+    private ValueOwnership _ownership;
 
     public Span<byte[]> Values => _values;
 
@@ -39,12 +35,12 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 
     /// <summary>Takes over the right to overwrite values from the lent leaf that this one copies.</summary>
-    public void InheritOwnership(MapLeaf lent) => _ownValues = lent._ownValues;
+    public void InheritOwnership(MapLeaf lent) => _ownership = lent._ownership.Lent;
 
     public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
 
     /// <summary>Replaces a value with a copy of the given one, and returns the growth in bytes.</summary>
-    /// <param name="isLent">Whether a lent snapshot may see the present value.</param>
+    /// <param name="isLent">Whether the map has a lent snapshot.</param>
     public int SetValue(int at, ReadOnlySpan<byte> value, RowMark mark, bool isLent)
     {
         SetMark(at, mark);
@@ -52,9 +48,13 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         int length = present.Length;
         Bytes += value.Length - length;
         // Overwrite in place where possible, or hot keys would cause most of the garbage collector's work.
-        if (!isLent && length == value.Length && (_ownValues & (1UL << at)) != 0) value.CopyTo(present);
-        else present = value.ToArray();
-        _ownValues |= 1UL << at;
+        if (length == value.Length && _ownership.MayOverwrite(at, isLent))
+        {
+            value.CopyTo(present);
+            return 0;
+        }
+        present = value.ToArray();
+        _ownership.Take(at);
         return value.Length - length;
     }
 
@@ -76,8 +76,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         OpenGap<ulong>(_versions, at, Count);
         if (_deadlines is not null) OpenGap<long>(_deadlines, at, Count);
         SetMark(at, mark);
-        ulong below = _ownValues & Below(at);
-        _ownValues = below | ((_ownValues ^ below) << 1) | (1UL << at);
+        _ownership.Insert(at);
         InsertKey(at, key);
     }
 
@@ -87,8 +86,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         CloseGap(Values, at, Count);
         CloseGap<ulong>(_versions, at, Count);
         if (_deadlines is not null) CloseGap<long>(_deadlines, at, Count);
-        ulong below = _ownValues & Below(at);
-        _ownValues = below | ((_ownValues >> 1) & ~Below(at));
+        _ownership.RemoveAt(at);
         RemoveKey(at);
     }
 
@@ -102,8 +100,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         Values[middle..Count].Clear();
         right.CopyMarks(this, middle, Count, 0);
         _deadlines?.AsSpan(middle).Clear();
-        right._ownValues = _ownValues >> middle;
-        _ownValues &= Below(middle);
+        right._ownership = _ownership.CutFrom(middle);
         CutKeys(middle);
         right.Bytes = right.BytesOf(0, right.Count);
         Bytes -= right.Bytes;
@@ -138,7 +135,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         next.Values[..next.Count].CopyTo(Values[Count..]);
         CopyMarks(next, 0, next.Count, Count);
         // A leaf with another stamp may be shared with a snapshot, and so may its values.
-        if (next.Stamp == Stamp) _ownValues |= next._ownValues << Count;
+        if (next.Stamp == Stamp) _ownership.Append(next._ownership, Count);
         Bytes += next.Bytes;
         AddKeys(next.Keys[..next.Count]);
     }
@@ -187,9 +184,6 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         source._deadlines.AsSpan(first..end).CopyTo(_deadlines.AsSpan(to));
         MeasureDeadlines();
     }
-
-    /// <summary>A mask of the bits below an index, which must be less than <see cref="MapNode.Capacity"/>.</summary>
-    private static ulong Below(int at) => (1UL << at) - 1;
 
     [InlineArray(Capacity)]
     private struct ValueArray

@@ -238,7 +238,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// have the same checksum. This reads everything in one turn, so use it only for checks.
     /// </summary>
     public Task<StateDigest?> DigestAsync() => AskAsync<StateDigest>(static replica =>
-        new StateDigest(replica.State.LastApplied, replica.State.Snapshot().Digest()));
+        new StateDigest(replica.State.LastApplied, replica.State.Digest()));
 
     internal Task<T?> AskAsync<T>(Func<Replica, T?> question)
         where T : struct

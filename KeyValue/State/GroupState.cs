@@ -149,6 +149,15 @@ public sealed partial class GroupState
     /// <summary>Like <see cref="Snapshot"/>, for a reader that says when it is done.</summary>
     internal StateLoan Lend() => new(SnapshotWith(Array.ConvertAll(_families, family => family.Lend())), _families);
 
+    /// <summary>A checksum of the whole state. Unlike a kept snapshot, it does not make later writes copy rows.</summary>
+    internal uint Digest()
+    {
+        StateLoan loan = Lend();
+        uint digest = loan.Snapshot.Digest();
+        loan.End();
+        return digest;
+    }
+
     private GroupStateSnapshot SnapshotWith(OrderedMapSnapshot[] families)
     {
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSnapshot) ? [] : [.. _sessions.All];

@@ -2,7 +2,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// A snapshot of a <see cref="GroupState"/> that is read once and then given back, which makes later writes cheaper.
-/// Until then every overwrite allocates its value. A loan that never ends is safe.
+/// Until then the first overwrite of each row allocates its value. A loan that never ends is safe.
 /// </summary>
 internal sealed class StateLoan(GroupStateSnapshot snapshot, OrderedMap[] families)
 {

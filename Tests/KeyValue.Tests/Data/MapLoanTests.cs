@@ -21,6 +21,20 @@ public sealed class MapLoanTests
     }
 
     [Fact]
+    public void During_a_loan_a_row_is_copied_once_and_then_overwritten_in_place()
+    {
+        OrderedMap map = Filled();
+        byte[] lent = ArrayOf(map, row: 0);
+        map.Lend();
+        Set(map, row: 0, value: 1);
+        byte[] copy = ArrayOf(map, row: 0);
+        Set(map, row: 0, value: 2);
+        map.Lend();
+        Set(map, row: 0, value: 3);
+        Assert.Equal((0, 2), (BitConverter.ToInt32(lent), BitConverter.ToInt32(copy)));
+    }
+
+    [Fact]
     public void A_hint_is_refused_during_a_loan_and_accepted_after_it()
     {
         OrderedMap map = Filled();

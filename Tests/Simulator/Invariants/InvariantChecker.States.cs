@@ -56,9 +56,7 @@ internal sealed partial class InvariantChecker
         record.Sessions = (record.Sessions.Now, state.SessionCount);
         if (record.Applied.Value % DigestEvery != 0) return;
         // A kept snapshot would stop the state from overwriting rows in place, and so hide mistakes in that.
-        StateLoan loan = state.Lend();
-        CompareState(group, node, record.Applied, loan.Snapshot.Digest());
-        loan.End();
+        CompareState(group, node, record.Applied, state.Digest());
     }
 
     private void NoteRange(GroupRecord group, NodeName node, GroupDescriptor descriptor)
