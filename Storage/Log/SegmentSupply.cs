@@ -10,8 +10,6 @@ namespace Orleans.Raft.Storage;
 /// </summary>
 internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes, ActivityGate gate)
 {
-    private const int FillBytes = 1 << 20;
-
     /// <summary>
     /// The maximum size of the first segment. It is small because a new store cannot start until that segment has been
     /// zero-filled and read back.
@@ -233,11 +231,14 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         return new LogSegment(id, path, await disk.OpenAsync(path, create: false), segmentBytes);
     }
 
+    /// <summary>Fills a file with zeros. The caller flushes the last part.</summary>
     private static async ValueTask FillAsync(IDiskFile file, int length, ActivityGate gate)
     {
-        byte[] zeros = new byte[Math.Min(length, FillBytes)];
+        byte[] zeros = new byte[Math.Min(length, LargeFiles.FlushEveryBytes)];
         for (int offset = 0; offset < length; offset += zeros.Length)
         {
+            if (offset > 0) await file.FlushAsync();
+            gate.ThrowIfClosed();
             await file.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, length - offset)));
             gate.ThrowIfClosed();
         }

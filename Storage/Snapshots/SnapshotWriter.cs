@@ -7,6 +7,7 @@ internal sealed class SnapshotWriter(
     SnapshotStore store, ActivityGate gate, ReplicaStorage replica, EntryId last, IDiskFile file,
     FaultPoints faults) : ISnapshotWriter
 {
+    private long _flushedBytes;
     private uint _checksum;
     private bool _closed;
     private bool _ended;
@@ -21,6 +22,10 @@ internal sealed class SnapshotWriter(
             await file.WriteAsync(SnapshotFileFormat.HeaderBytes + LengthBytes, bytes);
             _checksum = Crc32C.Append(_checksum, bytes.Span);
             LengthBytes += bytes.Length;
+            if (LengthBytes - _flushedBytes < LargeFiles.FlushEveryBytes) return;
+            gate.ThrowIfClosed();
+            await file.FlushAsync();
+            _flushedBytes = LengthBytes;
         }
         finally
         {

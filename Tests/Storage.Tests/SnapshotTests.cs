@@ -64,6 +64,34 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void A_large_snapshot_is_flushed_in_parts_so_that_no_flush_delays_the_log_for_long()
+    {
+        (Replica replica, _) = OpenWithSnapshot();
+        byte[] content = Content(LargeFiles.FlushEveryBytes * 5 / 2);
+        List<int> parts = [0];
+        _machine.Disk.Observed = operation =>
+        {
+            if (operation.Kind == DiskOperationKind.Write) parts[^1] += operation.LengthBytes;
+            else if (operation.Kind == DiskOperationKind.Flush) parts.Add(0);
+        };
+        SnapshotFile file = _machine.WriteSnapshot(replica.Storage, Id(8), content);
+        Assert.Equal([1.0, 1.0, 0.5, 0], parts.Select(p => Math.Round((double)p / LargeFiles.FlushEveryBytes, 1)));
+        Assert.Equal(content, _machine.ReadSnapshot(replica.Storage, file));
+    }
+
+    /// <summary>Linux reports a failed flush only once, so a later flush could succeed although data is lost.</summary>
+    [Fact]
+    public void A_failed_flush_of_an_early_part_fails_the_whole_snapshot()
+    {
+        (Replica replica, _) = OpenWithSnapshot();
+        string[] files = SnapshotFiles;
+        _machine.Disk.FailNext(DiskOperationKind.Flush, "snapshots");
+        byte[] content = Content(LargeFiles.FlushEveryBytes * 3 / 2);
+        Assert.Throws<DiskException>(() => _machine.WriteSnapshot(replica.Storage, Id(8), content));
+        Assert.Equal(files, SnapshotFiles);
+    }
+
+    [Fact]
     public void A_failed_snapshot_whose_file_cannot_be_removed_is_removed_at_the_next_start()
     {
         (Replica replica, SnapshotFile before) = OpenWithSnapshot();
