@@ -159,7 +159,7 @@ internal sealed class SnapshotTaking
         {
             return await SnapshotFiles.WriteAsync(_replica.Storage, state, last);
         }
-        // A failed flush is not caught here: it is fatal for a snapshot, just as it is for the log.
+        // An I/O error is not caught here: it is fatal for a snapshot, just as it is for the log.
         catch (DiskException e) when (e.Failure is DiskFailure.Full or DiskFailure.InUse)
         {
             _replica.Post(new ContinuationInput(_ => OnNotWritten(last, e.Message)));

@@ -97,7 +97,10 @@ public interface ISnapshotWriter : IAsyncDisposable
 {
     long LengthBytes { get; }
 
-    /// <summary>Appends bytes to the snapshot. The buffer must not change until the call completes.</summary>
+    /// <summary>
+    /// Appends bytes to the snapshot, and may flush them. The buffer must not change until the call completes. After a
+    /// failure, dispose the writer: earlier bytes may be lost even if later calls succeed.
+    /// </summary>
     ValueTask WriteAsync(ReadOnlyMemory<byte> bytes);
 
     /// <summary>Makes the whole snapshot durable.</summary>

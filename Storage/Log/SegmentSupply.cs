@@ -26,6 +26,9 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     private long _largeBatchSurplus;
 
     private Task<LogSegment>? _prepared;
+
+    // Whether the log is waiting for the prepared segment.
+    private volatile bool _isAwaited;
     private readonly Stack<LogSegment> _spare = [];
     private Task _deleting = Task.CompletedTask;
     private long _deletingBytes;
@@ -60,7 +63,8 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     public static async ValueTask CreateFirstAsync(IDisk disk, StoreId store, int segmentBytes)
     {
         int bytes = Math.Min(segmentBytes, FirstMaxBytes);
-        LogSegment segment = await MakeAsync(disk, store, bytes, 1, null, needsZeros: true, new ActivityGate());
+        var supply = new SegmentSupply(disk, store, bytes, new ActivityGate());
+        LogSegment segment = await supply.MakeAsync(1, null, needsZeros: true);
         await using IDiskFile file = segment.File;
         var batch = new LogBuffer(LogFormat.Seed(store));
         batch.Follow(LogFormat.SegmentHeader(segment.Id, store));
@@ -108,6 +112,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     public async ValueTask ReadyAsync(ulong id)
     {
         if (LacksRoom) _prepared = null;
+        _isAwaited = true;
         PrepareAhead(id);
         LogSegment segment = await _prepared!;
         Invariant.Require(segment.Id == id, $"the log needs segment {id} next, but segment {segment.Id} was prepared");
@@ -118,6 +123,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
     {
         LogSegment segment = _prepared!.Result;
         _prepared = null;
+        _isAwaited = false;
         return segment;
     }
 
@@ -165,7 +171,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         gate.Enter();
         try
         {
-            return await MakeAsync(disk, store, segmentBytes, id, spare, needsZeros, gate);
+            return await MakeAsync(id, spare, needsZeros);
         }
         finally
         {
@@ -196,8 +202,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         }
     }
 
-    private static async ValueTask<LogSegment> MakeAsync(
-        IDisk disk, StoreId store, int segmentBytes, ulong id, LogSegment? spare, bool needsZeros, ActivityGate gate)
+    private async ValueTask<LogSegment> MakeAsync(ulong id, LogSegment? spare, bool needsZeros)
     {
         string path = LogSegment.PathOf(id);
         string temporary = path + DataDirectory.TemporarySuffix;
@@ -214,7 +219,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
             gate.ThrowIfClosed();
             bool hasLength = spare is not null || (!needsZeros && await making.TryAllocateAsync(segmentBytes));
             gate.ThrowIfClosed();
-            if (!hasLength) await FillAsync(making, segmentBytes, gate);
+            if (!hasLength) await FillAsync(making);
             await making.WriteAndFlushAsync(0, LogFormat.SegmentHeader(id, store));
             gate.ThrowIfClosed();
         }
@@ -231,15 +236,16 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         return new LogSegment(id, path, await disk.OpenAsync(path, create: false), segmentBytes);
     }
 
-    /// <summary>Fills a file with zeros. The caller flushes the last part.</summary>
-    private static async ValueTask FillAsync(IDiskFile file, int length, ActivityGate gate)
+    /// <summary>Fills a new segment with zeros. The caller flushes the last part.</summary>
+    private async ValueTask FillAsync(IDiskFile file)
     {
-        byte[] zeros = new byte[Math.Min(length, LargeFiles.FlushEveryBytes)];
-        for (int offset = 0; offset < length; offset += zeros.Length)
+        byte[] zeros = new byte[Math.Min(segmentBytes, LargeFiles.FlushEveryBytes)];
+        for (int offset = 0; offset < segmentBytes; offset += zeros.Length)
         {
-            if (offset > 0) await file.FlushAsync();
+            // While the log waits for this segment, it makes no flushes, and more flushes here would only delay it.
+            if (offset > 0 && !_isAwaited) await file.FlushAsync();
             gate.ThrowIfClosed();
-            await file.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, length - offset)));
+            await file.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, segmentBytes - offset)));
             gate.ThrowIfClosed();
         }
     }

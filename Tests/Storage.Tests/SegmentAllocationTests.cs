@@ -25,25 +25,6 @@ public sealed class SegmentAllocationTests
     }
 
     [Fact]
-    public void Zeros_are_flushed_in_parts_so_that_no_flush_delays_the_log_for_long()
-    {
-        const int Part = LargeFiles.FlushEveryBytes;
-        var machine = new Machine(segmentBytes: 3 * Part);
-        List<int> parts = [0];
-        machine.Disk.Observed = operation =>
-        {
-            if (!operation.Path.StartsWith(LogSegment.PathOf(2), StringComparison.Ordinal)) return;
-            if (operation.Kind == DiskOperationKind.Write) parts[^1] += operation.LengthBytes;
-            else if (operation.Kind == DiskOperationKind.Flush) parts.Add(0);
-        };
-        machine.Open();
-        Replica replica = machine.OpenReplica(G1);
-        for (ulong index = 1; index <= 80; index++) replica.Write(Entries(index, 1, bytes: 10_000));
-        machine.Settle();
-        Assert.Equal([Part, Part, Part + LogFormat.SegmentHeaderBytes, 0], parts);
-    }
-
-    [Fact]
     public void A_power_loss_at_any_step_of_an_allocated_segment_loses_no_acknowledged_entry()
     {
         LogEntry[] entries = Entries(1, 3, bytes: LargeBytes);
