@@ -35,7 +35,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 
     /// <summary>Takes over the right to overwrite values from the lent leaf that this one copies.</summary>
-    public void InheritOwnership(MapLeaf lent) => _ownership = lent._ownership.Lent;
+    public void InheritOwnership(MapLeaf lent) => _ownership = lent._ownership.ForCopy();
 
     public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
 

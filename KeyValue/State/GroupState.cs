@@ -149,7 +149,7 @@ public sealed partial class GroupState
     /// <summary>Like <see cref="Snapshot"/>, for a reader that says when it is done.</summary>
     internal StateLoan Lend() => new(SnapshotWith(Array.ConvertAll(_families, family => family.Lend())), _families);
 
-    /// <summary>A checksum of the whole state. Unlike a kept snapshot, it does not make later writes copy rows.</summary>
+    /// <summary>A checksum of the whole state. It uses a loan, so later writes need not copy rows.</summary>
     internal uint Digest()
     {
         StateLoan loan = Lend();

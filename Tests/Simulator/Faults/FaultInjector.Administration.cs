@@ -223,8 +223,8 @@ internal sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// Replaces a node whose disk is lost, damaged or an old copy. It joins under its old name, with an empty disk, once
-    /// its old replicas are removed.
+    /// Replaces a node whose disk is lost, damaged or an old copy. It joins under its old name, with an empty disk,
+    /// once its old replicas are removed.
     /// </summary>
     private async Task ReplaceAsync(NodeName name)
     {
