@@ -11,7 +11,7 @@ internal struct ValueOwnership
 
     /// <summary>
     /// The values that were allocated under the leaf's stamp. Invariant: while the map is lent, only the map can see
-    /// them. That holds because it then modifies only leaves that are newer than all snapshots.
+    /// them. That holds because a lent map modifies only leaves that are newer than all snapshots.
     /// </summary>
     private ulong _fresh;
 

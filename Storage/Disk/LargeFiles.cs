@@ -4,8 +4,8 @@ namespace Orleans.Raft.Storage;
 internal static class LargeFiles
 {
     /// <summary>
-    /// Such a file is flushed whenever it has grown by this much. One flush of the whole file would fill the disk's
-    /// queue. The log's flushes would wait behind it, and so would every write.
+    /// The writer flushes its file whenever it has grown by this much. One flush of the whole file would fill the
+    /// disk's queue. The log's flushes would wait behind it, and so would every write.
     /// </summary>
     public const int FlushEveryBytes = 1 << 20;
 }

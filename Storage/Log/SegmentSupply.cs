@@ -29,6 +29,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
 
     // Whether the log is waiting for the prepared segment.
     private volatile bool _isAwaited;
+
     private readonly Stack<LogSegment> _spare = [];
     private Task _deleting = Task.CompletedTask;
     private long _deletingBytes;
@@ -242,7 +243,7 @@ internal sealed class SegmentSupply(IDisk disk, StoreId store, int segmentBytes,
         byte[] zeros = new byte[Math.Min(segmentBytes, LargeFiles.FlushEveryBytes)];
         for (int offset = 0; offset < segmentBytes; offset += zeros.Length)
         {
-            // While the log waits for this segment, it makes no flushes, and more flushes here would only delay it.
+            // Early flushes keep the disk free for the log. If the log is waiting for this segment, they only delay it.
             if (offset > 0 && !_isAwaited) await file.FlushAsync();
             gate.ThrowIfClosed();
             await file.WriteAsync(offset, zeros.AsMemory(0, Math.Min(zeros.Length, segmentBytes - offset)));

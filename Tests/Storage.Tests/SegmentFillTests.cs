@@ -49,6 +49,7 @@ public sealed class SegmentFillTests
     {
         _machine.Disk.FailNext(DiskOperationKind.Flush, s_second, DiskFailure.Full);
         Write(120);
+        Assert.Equal([1, 4], _flushed);
         _machine.Reopen();
         Same.Entries(Entries(1, 120, bytes: EntryBytes), _machine.OpenReplica(G1).State.Entries.Span);
     }
