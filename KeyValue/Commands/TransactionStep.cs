@@ -1,9 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The header of one step of a transaction over several groups; <c>docs/transactions.md</c> explains the steps. Every
-/// step starts with its kind, the transaction's id and a key. In Prepare and Decide steps, conditions and writes follow
-/// the header.
+/// The header of one step of a transaction over several groups; <c>docs/internals/protocols.md</c> explains the steps.
+/// Every step starts with its kind, the transaction's id and a key. In Prepare and Decide steps, conditions and writes
+/// follow the header.
 /// </summary>
 internal ref struct TransactionStep
 {

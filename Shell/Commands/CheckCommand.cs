@@ -28,7 +28,7 @@ internal sealed class CheckCommand : ShellCommand
             context.Output.Text($"{group} {(result is null ? "unavailable" : Describe(result))}");
 
         Refuse(result => result is { AllAgree: false, Majority: null }, "ReplicasDiffer",
-            "the replicas differ and no majority agrees, so none was stopped; see docs/backup.md");
+            "the replicas differ and no majority agrees, so none was stopped; see docs/operate/backup.md");
         Refuse(result => result is { AllAgree: false }, "ReplicasDiffer",
             "a replica differs from the majority; it stops and is filled again; check its machine's memory");
         Refuse(result => result is null || result.Missing.Any(), "Unavailable",

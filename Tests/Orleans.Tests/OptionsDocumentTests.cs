@@ -87,7 +87,7 @@ public sealed partial class OptionsDocumentTests
 
     private static IEnumerable<Option> Table()
     {
-        foreach (string line in File.ReadLines(Path.Combine(Folder, "README.md")))
+        foreach (string line in File.ReadLines(Path.Combine(ProgramFiles.Repository!, "docs/reference/programs.md")))
             if (Row().Match(line) is { Success: true, Groups: var cells })
                 yield return new Option(cells[1].Value, cells[2].Value, cells[3].Value, cells[4].Value, cells[5].Value);
     }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Orleans.Raft.Upgrade;
 
-/// <summary>Takes one cluster from version 0.1.0 to this build, as <c>docs/deploying.md</c> describes it.</summary>
+/// <summary>Takes one cluster from version 0.1.0 to this build, as in <c>docs/operate/upgrading.md</c>.</summary>
 /// <param name="database">The silos' options that name their databases.</param>
 internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, string directory, string[] database)
     : IDisposable
