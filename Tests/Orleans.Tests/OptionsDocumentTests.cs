@@ -21,11 +21,19 @@ public sealed partial class OptionsDocumentTests
     public void The_table_has_every_option_with_the_programs_own_description()
     {
         Option[] table = [.. Table()];
-        Assert.Equal(SiloSettings.All.Select(option => (option.Option, option.Key)),
-            table.Select(row => (row.Name, row.Key)));
-        foreach ((Option row, string description) in table.Zip(SiloSettings.All.Select(option => option.Description)))
+        (string Key, string Option, string Description)[] own = [.. SiloSettings.All.Except(SecuritySettings.All)];
+        Assert.Equal(own.Select(option => (option.Option, option.Key)), table.Select(row => (row.Name, row.Key)));
+        foreach ((Option row, string description) in table.Zip(own.Select(option => option.Description)))
             Assert.Equal(row.What, DefaultText().Replace(description, ""));
         Assert.All(table, row => Assert.Contains(row.Unit, s_units));
+    }
+
+    [Fact]
+    public void The_options_for_TLS_and_access_stand_beside_their_keys_in_the_settings()
+    {
+        string settings = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"));
+        Assert.All(SecuritySettings.All,
+            option => Assert.Contains($"| `{option.Key}` | `{option.Option}` |", settings, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -41,7 +49,7 @@ public sealed partial class OptionsDocumentTests
             string? another = row.Default == "off" ? "true"
                 : int.TryParse(row.Default, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
             // A non-default value must change the settings. Skip the options that are valid only together with others.
-            if (another is not null && row.Key is not ("Join" or "AutoJoin" or "TlsOptionalClientCert"))
+            if (another is not null && row.Key is not ("Join" or "AutoJoin"))
                 Assert.NotEqual(without, Print((row.Key, another)));
         }
     }
@@ -53,7 +61,7 @@ public sealed partial class OptionsDocumentTests
         Assert.Equal(Print(), Print([.. file.GetSection(SiloSettings.Section).GetChildren()
             .Select(setting => (setting.Key, setting.Value!))]));
         Assert.Equal(Table().Where(row => row.Default != None && row.Key is not ("Nodes" or "Groups" or "Membership"))
-            .Select(row => row.Key).Append("Name").Order(),
+            .Select(row => row.Key).Append("Name").Append("TlsOptionalClientCert").Order(),
             file.GetSection(SiloSettings.Section).GetChildren().Select(setting => setting.Key).Order());
     }
 
