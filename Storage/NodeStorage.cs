@@ -18,6 +18,7 @@ public sealed class NodeStorage : INodeStorage
     private readonly IDisk _disk;
     private readonly int _segmentBytes;
     private IAsyncDisposable? _ownDisk;
+    private DirectoryWatch? _watch;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _closing;
 
@@ -219,7 +220,12 @@ public sealed class NodeStorage : INodeStorage
             }, recovered.Groups.Values, recovered.Formation);
             options.Logger.Opened(disk.Description, store, recovered.Groups.Count, recovered.Segments.Count,
                 recovered.NextSequence);
-            return new NodeStorage(store, journal, log, snapshots, gate, directoryLock, disk, options.SegmentBytes);
+            return new NodeStorage(store, journal, log, snapshots, gate, directoryLock, disk, options.SegmentBytes)
+            {
+                _watch = disk is LocalDisk local
+                    ? new DirectoryWatch(local, gate, options.Time, options.Scheduler, journal.End)
+                    : null,
+            };
         }
         catch
         {
@@ -239,6 +245,7 @@ public sealed class NodeStorage : INodeStorage
         }
         try
         {
+            _watch?.Dispose();
             _journal.End(new FencedException("The storage was closed or crashed. Pending writes may or may not be "
                 + "durable. Open the storage again."));
             Task idle = _gate.CloseAsync();

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Silo;
 
@@ -66,7 +67,7 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
                 // Otherwise a power failure could leave an empty file, which would keep all silos from starting.
                 written.Flush(flushToDisk: true);
             }
-            File.Move(next, _path, overwrite: true);
+            BusyFiles.OfThisSystem.Run(() => File.Move(next, _path, overwrite: true));
         }
         return result;
     }

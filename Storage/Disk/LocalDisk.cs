@@ -17,6 +17,9 @@ public sealed class LocalDisk : IDisk
     private readonly DiskThread _snapshotThread;
     private readonly DiskThread _otherThread;
 
+    // Used only on the thread for everything else.
+    private readonly ExpectedFiles _expected = new();
+
     /// <param name="directory">Need not exist; it is made when the storage is opened.</param>
     /// <param name="options">Null for the defaults.</param>
     public LocalDisk(string directory, LocalDiskOptions? options = null)
@@ -41,6 +44,7 @@ public sealed class LocalDisk : IDisk
             handle.Dispose();
             throw DiskErrors.Describe(DiskFailure.InUse, "lock", Full(path), "it is locked", null);
         }
+        _expected.Begin(Full(path), handle);
         return new HeldLock(handle);
     });
 
@@ -77,23 +81,27 @@ public sealed class LocalDisk : IDisk
             : _otherThread;
         return Other(create ? "create" : "open", path, IDiskFile () =>
         {
-            if (create) OwnerOnly.CreateFile(Full(path));
-            SafeFileHandle handle = File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite,
-                FileShare.ReadWrite | FileShare.Delete);
+            if (create) BusyFiles.OfThisSystem.Run(() => OwnerOnly.CreateFile(Full(path)));
+            SafeFileHandle handle = BusyFiles.OfThisSystem.Run(() =>
+                File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
+            _expected.Add(Full(path));
             return new LocalDiskFile(Full(path), handle, thread, _flushToDisk);
         });
     }
 
     public ValueTask DeleteAsync(string path) => new(_otherThread.RunAsync("delete", Full(path), () =>
     {
-        File.Delete(Full(path));
+        _expected.Remove(Full(path));
+        BusyFiles.OfThisSystem.Run(() => File.Delete(Full(path)));
         return true;
     }));
 
     public ValueTask RenameAsync(string from, string to) =>
         new(_otherThread.RunAsync($"rename to {Full(to)} the file", Full(from), () =>
         {
-            File.Move(Full(from), Full(to), overwrite: true);
+            BusyFiles.OfThisSystem.Run(() => File.Move(Full(from), Full(to), overwrite: true));
+            _expected.Remove(Full(from));
+            _expected.Add(Full(to));
             return true;
         }));
 
@@ -118,6 +126,9 @@ public sealed class LocalDisk : IDisk
         await _snapshotThread.StopAsync();
         await _otherThread.StopAsync();
     }
+
+    /// <summary>A file that this disk has used, and that something else has deleted or replaced since.</summary>
+    internal ValueTask<string?> FindMissingAsync() => Other("check the files in", "", _expected.FindMissing);
 
     private ValueTask<T> Other<T>(string operation, string path, Func<T> call) =>
         new(_otherThread.RunAsync(operation, Full(path), call));
