@@ -87,8 +87,15 @@ internal static class SiloHost
         raft.Slots = storage.Slots?.Select(slot => new SlotOptions(slot.Name, slot.Zone)).ToArray();
         raft.OpenStorage = storage.Slots is { } slots
             ? new SlotDatabases(slots).OpenAsync
-            : (name, context) => NodeStorage.OpenOwnedAsync(
-                new LocalDisk(Path.Combine(Path.GetFullPath(storage.Data), name.Value),
-                    new LocalDiskOptions { FlushToDisk = storage.FlushToDisk }), context);
+            : (name, context) => OpenFolderAsync(storage, name.Value, context);
+    }
+
+    private static async Task<INodeStorage> OpenFolderAsync(StorageSettings storage, string name, StorageContext context)
+    {
+        string data = Path.GetFullPath(storage.Data);
+        INodeStorage opened = await NodeStorage.OpenOwnedAsync(
+            new LocalDisk(Path.Combine(data, name), new LocalDiskOptions { FlushToDisk = storage.FlushToDisk }), context);
+        GitIgnore.TryAdd(data, $"/{name}/", "/membership.json*");
+        return opened;
     }
 }

@@ -95,6 +95,7 @@ internal sealed class NodeFolders(EmbeddedOptions options, ILogger logger)
                 new LocalDisk(PathOf(node), new LocalDiskOptions { FlushToDisk = options.FlushToDisk }), context);
         try
         {
+            if (options.OpenStorage is null) GitIgnore.TryAdd(Root, $"/{node}/");
             return new OpenedNode(node, storage,
                 storage.Formation is { } record ? FormationRecord.Decode(record) : null);
         }

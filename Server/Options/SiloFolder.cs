@@ -11,20 +11,32 @@ namespace Orleans.Raft.Server;
 /// <param name="HasStore">Whether the silo has been a node of a formed store. Then it never forms a new one.</param>
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false);
 
-/// <summary>A silo's data directory: the file <c>silo.json</c>, and the folders <c>seed</c> and <c>store</c>.</summary>
+/// <summary>A silo's data directory: the file <c>silo.state</c>, and the folders <c>seed</c> and <c>store</c>.</summary>
+/// <remarks>
+/// Version 0.2.0 named the file <c>silo.json</c>, and web and worker projects publish every JSON file below them. Such a
+/// file is therefore renamed if it lies below a project. Elsewhere it keeps its name, so that 0.2.0 can run there again.
+/// </remarks>
 internal sealed class SiloFolder
 {
     private const int Version = 1;
-    private const string FileName = "silo.json";
+    private const string FileName = "silo.state";
+    private const string OldFileName = "silo.json";
+
+    private static readonly string[] OwnFiles =
+        [$"/{FileName}", $"/{OldFileName}", "/silo.*.tmp", "/store/", "/seed*/*~*/"];
 
     private readonly string _path;
+    private string _fileName;
     private SiloMemory? _memory;
 
     /// <exception cref="InvalidDataException">The file is damaged, or a newer program wrote it.</exception>
     public SiloFolder(string path)
     {
         _path = Path.GetFullPath(path);
-        string file = Path.Combine(_path, FileName);
+        _fileName = !File.Exists(Path.Combine(_path, FileName)) && File.Exists(Path.Combine(_path, OldFileName))
+            ? OldFileName
+            : FileName;
+        string file = Path.Combine(_path, _fileName);
         if (!File.Exists(file)) return;
         try
         {
@@ -62,14 +74,28 @@ internal sealed class SiloFolder
     {
         SiloMemory next = _memory is null ? new SiloMemory(Version, name) : _memory with { Name = name };
         next = change?.Invoke(next) ?? next;
-        if (next == _memory) return;
         await using var disk = new LocalDisk(_path);
-        await disk.CreateDirectoryAsync("");
-        await using (IDiskFile file = await disk.OpenAsync($"{FileName}.tmp", create: true))
+        await PrepareAsync(disk);
+        if (next == _memory) return;
+        await using (IDiskFile file = await disk.OpenAsync($"{_fileName}.tmp", create: true))
             await file.WriteAndFlushAsync(0, JsonSerializer.SerializeToUtf8Bytes(next, MemoryJson.Default.SiloMemory));
-        await disk.RenameAsync($"{FileName}.tmp", FileName);
+        await disk.RenameAsync($"{_fileName}.tmp", _fileName);
         await disk.FlushDirectoryAsync("");
         _memory = next;
+    }
+
+    private static bool IsBelowProject(DirectoryInfo? directory) => directory is not null
+        && (directory.EnumerateFiles("*.??proj", new EnumerationOptions()).Any() || IsBelowProject(directory.Parent));
+
+    /// <summary>Creates the directory, and keeps its files from being committed or published.</summary>
+    private async Task PrepareAsync(LocalDisk disk)
+    {
+        await disk.CreateDirectoryAsync("");
+        GitIgnore.TryAdd(_path, OwnFiles);
+        if (_fileName != OldFileName || !IsBelowProject(new DirectoryInfo(_path))) return;
+        await disk.RenameAsync(OldFileName, FileName);
+        await disk.FlushDirectoryAsync("");
+        _fileName = FileName;
     }
 }
 

@@ -49,8 +49,8 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
 
         Directory.Delete(_silos.DirectoryOf("a/store"), recursive: true);
         await RefusedAsync("holds no store", _silos.StartAsync("a", parts: UseNewClusterId));
-        await File.WriteAllTextAsync(_silos.DirectoryOf("a/silo.json"), "{}");
-        await RefusedAsync("silo.json cannot be read", _silos.StartAsync("a"));
+        await File.WriteAllTextAsync(_silos.DirectoryOf("a/silo.state"), "{}");
+        await RefusedAsync("silo.state cannot be read", _silos.StartAsync("a"));
 
         static void UseNewClusterId(ISiloBuilder builder) =>
             builder.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ClusterId = "new");
