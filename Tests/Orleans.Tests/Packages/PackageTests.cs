@@ -73,6 +73,33 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.NotEmpty(Directory.GetFileSystemEntries(Path.Combine(feed.Folder, "data")));
     }
 
+    [Fact]
+    public void Every_dependency_on_Orleans_ends_before_its_next_major_version()
+    {
+        XElement[] orleans = [.. PackageFiles().SelectMany(file => MetadataOf(file)["dependency"])
+            .Where(needed => needed.Attribute("id")!.Value.StartsWith("Microsoft.Orleans", StringComparison.Ordinal))];
+        Assert.NotEmpty(orleans);
+        Assert.All(orleans, needed => Assert.EndsWith(" 11.0.0)", needed.Attribute("version")!.Value));
+    }
+
+    [Fact]
+    public async Task A_project_sees_its_own_files_in_the_data_directory_and_none_of_the_stores()
+    {
+        string project = Path.GetFullPath(Path.Combine(feed.AssemblyOf("WebSilo"), "../../../.."));
+        string[] files =
+        [
+            "prices.json", "silo.json", "silo.state", "store/lock", "store/store", "store/log/00000001.log",
+            "seed/a~1/log/00000002.log.tmp", "store/snapshots/g1-r1-5-1-0000abcd.snap",
+        ];
+        foreach (string file in files.Select(name => Path.Combine(project, "data", name)))
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+            await File.WriteAllTextAsync(file, "");
+        }
+        string items = await feed.RunAsync("dotnet", "msbuild", project, "-getItem:Content,None");
+        Assert.Equal(["prices.json"], files.Where(name => items.Contains($"data/{name}", StringComparison.Ordinal)));
+    }
+
     private ProgramProcess StartSilo()
     {
         ProcessStartInfo start = ProgramFiles.Command(feed.AssemblyOf("WebSilo"), ["--urls", "http://127.0.0.1:0"]);
