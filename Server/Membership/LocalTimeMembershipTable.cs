@@ -9,7 +9,9 @@ namespace Orleans.Raft.Server;
 /// each heartbeat or vote with the local time at which this silo first read it. The original timestamps are restored
 /// when a row is written back.
 /// </summary>
-internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvider time) : ForwardingMembershipTable(inner)
+/// <param name="votesForDeath">How many votes Orleans needs to declare a silo dead.</param>
+internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvider time, int votesForDeath)
+    : ForwardingMembershipTable(inner)
 {
     /// <summary>
     /// The longest that a silo's start can take. Orleans allows 5 minutes to join, and 5 more to record that in the
@@ -87,7 +89,7 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
             return entry;
         }
         if (_sightings.TryGetValue(entry.SiloAddress, out SiloSighting? sighting)) sighting.Update(entry);
-        else _sightings.Add(entry.SiloAddress, sighting = new SiloSighting(entry, time));
+        else _sightings.Add(entry.SiloAddress, sighting = new SiloSighting(entry, time, votesForDeath));
         return sighting.Translate(entry);
     }
 

@@ -14,7 +14,8 @@ internal static class MembershipServices
     {
         services.AddSingleton(provider => new OneNameMembershipTable(table(provider)));
         services.AddSingleton<IMembershipTable>(provider => new HeartbeatMembershipTable(
-            new LocalTimeMembershipTable(provider.GetRequiredService<OneNameMembershipTable>(), TimeProvider.System),
+            new LocalTimeMembershipTable(provider.GetRequiredService<OneNameMembershipTable>(), TimeProvider.System,
+                provider.GetOptions<ClusterMembershipOptions>().NumVotesForDeathDeclaration),
             TimeProvider.System, provider.GetRequiredService<ILogger<HeartbeatMembershipTable>>()));
         services.AddSingleton<SiloIdentity>();
         services.AddSingleton<ILocalSiloDetails>(provider => provider.GetRequiredService<SiloIdentity>());

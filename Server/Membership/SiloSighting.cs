@@ -4,6 +4,7 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloSighting
 {
     private readonly TimeProvider _time;
+    private readonly int _votesForDeath;
     private readonly long _firstReadAt;
     private readonly DateTime _started;
     private DateTime _heartbeat;
@@ -11,14 +12,16 @@ internal sealed class SiloSighting
     private List<Tuple<SiloAddress, DateTime>> _votes;
 
     /// <summary>
-    /// The latest vote to declare the silo dead. Earlier votes are ignored: had they still been valid when the latest
-    /// vote was cast, the silo would already have been declared dead.
+    /// The latest votes to declare the silo dead, in the order in which they were read. Invariant: they are fewer than
+    /// a death needs. Had more been valid at once, the silo would already have been declared dead, and Orleans stops a
+    /// silo that sees enough votes against a living one.
     /// </summary>
-    private (Tuple<SiloAddress, DateTime> Vote, Moment Read)? _latestVote;
+    private (Tuple<SiloAddress, DateTime> Vote, Moment Read)[] _latestVotes = [];
 
     /// <summary>Votes that are already in the row do not count, because their age is unknown.</summary>
-    public SiloSighting(MembershipEntry entry, TimeProvider time)
+    public SiloSighting(MembershipEntry entry, TimeProvider time, int votesForDeath)
     {
+        _votesForDeath = votesForDeath;
         _time = time;
         _firstReadAt = time.GetTimestamp();
         _started = entry.StartTime;
@@ -38,8 +41,8 @@ internal sealed class SiloSighting
             _heartbeatRead = new Moment(_time);
         }
         List<Tuple<SiloAddress, DateTime>> votes = VotesIn(entry);
-        if (votes.Except(_votes).LastOrDefault() is { } added) _latestVote = (added, new Moment(_time));
-        else if (_latestVote is { } latest && !votes.Contains(latest.Vote)) _latestVote = null;
+        _latestVotes = [.. _latestVotes.Where(latest => votes.Contains(latest.Vote))
+            .Concat(votes.Except(_votes).Select(added => (added, new Moment(_time)))).TakeLast(_votesForDeath - 1)];
         _votes = votes;
     }
 
@@ -50,7 +53,7 @@ internal sealed class SiloSighting
     {
         TimeSpan ran = _heartbeat > _started ? _heartbeat - _started : TimeSpan.Zero;
         return With(entry, _heartbeatRead.Utc - ran, _heartbeatRead.Utc,
-            _latestVote is { } latest ? [Tuple.Create(latest.Vote.Item1, latest.Read.Utc)] : []);
+            [.. _latestVotes.Select(latest => Tuple.Create(latest.Vote.Item1, latest.Read.Utc))]);
     }
 
     /// <summary>
@@ -59,8 +62,8 @@ internal sealed class SiloSighting
     /// </summary>
     public MembershipEntry Restore(MembershipEntry entry) => With(entry, _started,
         entry.IAmAliveTime == _heartbeatRead.Utc ? _heartbeat : entry.IAmAliveTime,
-        [.. VotesIn(entry).Select(vote => _latestVote is { } latest && vote.Item1.Equals(latest.Vote.Item1)
-            && vote.Item2 == latest.Read.Utc ? latest.Vote : vote)]);
+        [.. VotesIn(entry).Select(vote => _latestVotes.FirstOrDefault(latest =>
+            vote.Item1.Equals(latest.Vote.Item1) && vote.Item2 == latest.Read.Utc).Vote ?? vote)]);
 
     private static List<Tuple<SiloAddress, DateTime>> VotesIn(MembershipEntry entry) => entry.SuspectTimes ?? [];
 

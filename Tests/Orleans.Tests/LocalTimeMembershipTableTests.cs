@@ -18,7 +18,7 @@ public sealed class LocalTimeMembershipTableTests
     private readonly MemoryMembershipTable _rows = new();
     private readonly LocalTimeMembershipTable _table;
 
-    public LocalTimeMembershipTableTests() => _table = new LocalTimeMembershipTable(_rows, _clock);
+    public LocalTimeMembershipTableTests() => _table = new LocalTimeMembershipTable(_rows, _clock, 2);
 
     private DateTime Now => _clock.GetUtcNow().UtcDateTime;
 
@@ -80,6 +80,32 @@ public sealed class LocalTimeMembershipTableTests
         Assert.Equal(Tuple.Create(s_voter, Now.AddSeconds(-3)), Assert.Single((await ReadAsync()).SuspectTimes!));
         Vote(s_other, s_theirs.AddHours(-2));
         Assert.Equal(Tuple.Create(s_other, Now), Assert.Single((await ReadAsync()).SuspectTimes!));
+    }
+
+    /// <summary>The silos vote as Orleans does. Their clocks are hours apart, and each reads the table often.</summary>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task Each_voter_sees_all_earlier_votes_until_there_are_enough_for_a_death(int needed)
+    {
+        Add(SiloStatus.Active);
+        AdjustableClock[] clocks =
+            [.. Enumerable.Range(0, needed).Select(i => new AdjustableClock { Offset = TimeSpan.FromHours(-i) })];
+        LocalTimeMembershipTable[] tables = [.. clocks.Select(clock => new LocalTimeMembershipTable(_rows, clock, needed))];
+        for (int voter = 0; voter < needed; voter++)
+        {
+            foreach (LocalTimeMembershipTable table in tables) await table.ReadAll();
+            MembershipTableData data = await tables[voter].ReadAll();
+            (MembershipEntry entry, string etag) = data.Members[0];
+            DateTime now = clocks[voter].GetUtcNow().UtcDateTime;
+            entry.AddOrUpdateSuspector(Address(10 + voter), now, needed);
+            Assert.Equal(Enumerable.Repeat(now, voter + 1), entry.SuspectTimes!.Select(vote => vote.Item2));
+            Assert.True(await tables[voter].UpdateRow(entry, etag, data.Version.Next()));
+        }
+        Assert.Equal(clocks.Select(clock => clock.GetUtcNow().UtcDateTime),
+            _rows.Find(s_silo).SuspectTimes!.Select(vote => vote.Item2));
+        Assert.Equal(needed - 1, (await tables[0].ReadAll()).Members[0].Item1.SuspectTimes!.Count);
     }
 
     [Fact]
