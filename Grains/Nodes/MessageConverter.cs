@@ -27,7 +27,7 @@ internal static class MessageConverter
             SlowestFlush = status.Health?.SlowestFlush,
             Time = TimeProvider.System.GetUtcNow(),
             CertificateEnd = options.CertificateEnd?.Invoke(),
-            Notice = options.Notice,
+            Notice = options.Notice?.Invoke(),
         };
 
     public static PeerInfo ToMessage(Replica replica, int activations)

@@ -104,7 +104,7 @@ public sealed class OrleansRaftOptions
     internal Func<DateTimeOffset?>? CertificateEnd { get; set; }
 
     /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
-    internal string? Notice { get; set; }
+    internal Func<string?>? Notice { get; set; }
 
     internal bool HasStorage => OpenStorage != NoStorage;
 

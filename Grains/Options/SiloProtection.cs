@@ -10,7 +10,8 @@ namespace Orleans.Raft.Grains;
 
 /// <summary>A service that is registered only if the silo applies the security settings.</summary>
 /// <param name="CertificateEnd">Returns when the silo's certificate expires; null without TLS.</param>
-internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd)
+/// <param name="Notice">Returns what the node's status should say about the certificate; null if nothing.</param>
+internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func<string?> Notice)
 {
     private static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];
 
@@ -37,8 +38,9 @@ internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoin
             throw new OrleansConfigurationException($"{ignored.Path} is set, but AddOrleansRaft alone does not apply "
                 + "it. Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.");
         store.Value.CertificateEnd = protection?.CertificateEnd;
+        store.Value.Notice = protection?.Notice;
         if (protection?.CertificateEnd() is not null || FindOpenAddress(endpoints.Value) is not { } open) return;
-        store.Value.Notice = $"listens on {open} without TLS";
+        store.Value.Notice = () => $"listens on {open} without TLS";
         LogExposed(logger, open);
     }
 

@@ -37,6 +37,9 @@ internal static class CertificateFiles
     private static X509Certificate2 AddKey(byte[] file, byte[]? key, string password)
     {
         (string chainText, string keyText) = (SettingSource.TextOf(file), SettingSource.TextOf(key ?? file));
+        if (keyText.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
+            throw new SecuritySettingException(key is null ? Cert : Key, "holds a key in OpenSSL's traditional encrypted "
+                + "form, which .NET cannot read. Convert it with: openssl pkcs8 -topk8 -in OLD.key -out NEW.key");
         X509Certificate2 own = keyText.Contains("ENCRYPTED PRIVATE KEY", StringComparison.Ordinal)
             ? Parse(Key, "must name the certificate's private key, and TlsPassword must decrypt it",
                 () => X509Certificate2.CreateFromEncryptedPem(chainText, keyText, password))

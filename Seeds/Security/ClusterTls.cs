@@ -8,7 +8,7 @@ internal sealed class ClusterTls
 {
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromHours(1);
 
-    private readonly Reloaded<TlsCertificates> _certificates;
+    private readonly Reloaded<Loaded> _certificates;
     private DateTimeOffset _nextWarning;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
@@ -29,26 +29,33 @@ internal sealed class ClusterTls
                     key.IsSet ? files[1] : null, SettingSource.TextOf(files[2]).TrimEnd('\r', '\n')),
                 CertificateFiles.ReadRoots(files[3]), silos);
             if (isSilo) read.RequireSilo();
-            return read;
+            return new Loaded(read, ChainEnd.Of(read));
         });
     }
 
     /// <summary>Which callers a silo accepts on the ports that clients use.</summary>
     public TlsPeer Clients { get; init; } = TlsPeer.Certified;
 
-    /// <summary>When this process's certificate expires; null if it has none.</summary>
-    public DateTimeOffset? CertificateEnd => _certificates.Value.Own?.TargetCertificate.NotAfter.ToUniversalTime();
+    /// <summary>When this process's certificate or one of its authorities expires; null without a certificate.</summary>
+    public DateTimeOffset? CertificateEnd => _certificates.Value.End?.End;
 
-    public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value, expected);
+    /// <summary>Names the authority that expires before this process's certificate; null if none does.</summary>
+    public string? Notice => _certificates.Value.End?.Authority is { } authority
+        ? $"the authority {authority} expires before this silo's certificate"
+        : null;
 
-    /// <summary>Reloads changed files, and warns in the last tenth of the certificate's lifetime.</summary>
+    public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value.Certificates, expected);
+
+    /// <summary>Reloads changed files, and warns when the certificate's chain is about to expire.</summary>
     public void Refresh(ILogger logger)
     {
         _certificates.Refresh(logger);
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        if (_certificates.Value.Own?.TargetCertificate is not { } own || now < _nextWarning
-            || now < own.NotAfter - (own.NotAfter - own.NotBefore) / 10) return;
+        if (_certificates.Value.End is not { } chain || now < _nextWarning || now < chain.WarnsFrom) return;
         _nextWarning = now + WarningPeriod;
-        SecurityLog.Expires(logger, own.NotAfter.ToUniversalTime());
+        if (chain.Authority is { } authority) SecurityLog.AuthorityExpires(logger, chain.End.UtcDateTime, authority);
+        else SecurityLog.Expires(logger, chain.End.UtcDateTime);
     }
+
+    private sealed record Loaded(TlsCertificates Certificates, ChainEnd? End);
 }

@@ -42,6 +42,10 @@ internal sealed partial class SecurityLog(ILogger logger)
         + "its files; no restart is needed.")]
     public static partial void Expires(ILogger logger, DateTime end);
 
+    [LoggerMessage(307, LogLevel.Warning, "The certificate in OrleansRaft:TlsCert is valid only until {End:u}, when its "
+        + "authority {Authority} expires. Renew that authority in TlsCert or TlsCa; no restart is needed.")]
+    public static partial void AuthorityExpires(ILogger logger, DateTime end, string authority);
+
     [LoggerMessage(304, LogLevel.Warning, "Refused a connection from {Caller} to the {Port} port: {Why}.")]
     private static partial void LogConnection(ILogger logger, EndPoint? caller, string port, string why);
 

@@ -34,7 +34,7 @@ internal sealed class SiloSecurity : IDisposable
 
     public ILogger Logger { get; }
 
-    public SiloProtection Protection => new(() => Tls?.CertificateEnd);
+    public SiloProtection Protection => new(() => Tls?.CertificateEnd, () => Tls?.Notice);
 
     public void Dispose() => _timer?.Dispose();
 }

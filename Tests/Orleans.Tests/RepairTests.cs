@@ -15,7 +15,7 @@ public sealed class RepairTests
         IClusterAdministration administration = cluster.Silos.Administration;
         SiloNodes silo = cluster.Silos.NodesOf(cluster.Silos.SiloNames[0]);
         DateTimeOffset end = DateTimeOffset.UnixEpoch.AddYears(70);
-        (silo.Options.CertificateEnd, silo.Options.Notice) = (() => end, "no TLS");
+        (silo.Options.CertificateEnd, silo.Options.Notice) = (() => end, () => "no TLS");
         NodeHealth health = (await administration.GetStatusAsync()).Nodes[0].Health!;
         Assert.Equal((FeatureLevel.Highest.Program, end, "no TLS"),
             (health.Version, health.CertificateEnd, health.Notice));

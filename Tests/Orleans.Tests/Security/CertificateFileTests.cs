@@ -110,6 +110,30 @@ public sealed class CertificateFileTests : IDisposable
         Assert.Equal(warnings, _log.With("valid only until").Count());
     }
 
+    [Theory]
+    [InlineData(1000, 2, "CN=issuer-", 1)]
+    [InlineData(2, 1000, "CN=root-", 1)]
+    [InlineData(1000, 50, "CN=issuer-", 0)]
+    public void An_authority_that_expires_first_is_reported_by_name(int root, int intermediate, string name, int warnings)
+    {
+        using var authority = new TestAuthority(root, intermediate);
+        var tls = new ClusterTls(authority.Options("silo-1"), isSilo: true);
+        RequireEnd(tls, Math.Min(root, intermediate));
+        Assert.Contains(name, tls.Notice);
+        Assert.Equal(warnings, _log.With("valid only until", name).Count());
+        Assert.Null(new ClusterTls(_authority.Options("silo-1"), isSilo: true).Notice);
+    }
+
+    [Fact]
+    public void A_key_in_the_traditional_encrypted_form_is_refused_with_the_command_that_converts_it()
+    {
+        OrleansRaftTlsOptions options = _authority.Options("silo-1");
+        options.TlsPassword = "open up";
+        options.TlsKey = _authority.Write("-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n"
+            + $"DEK-Info: AES-256-CBC,{new string('0', 32)}\n\nAAAA\n-----END EC PRIVATE KEY-----\n");
+        Assert.Contains("openssl pkcs8 -topk8", Refusal(options));
+    }
+
     public void Dispose() => _authority.Dispose();
 
     private static string Refusal(OrleansRaftTlsOptions options) =>

@@ -85,7 +85,7 @@ public sealed class SecuritySettingsTests : IDisposable
             AdvertisedIPAddress = IPAddress.Parse(silo),
             GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
         }), Options.Create(store), NullLogger<ProtectionReport>.Instance, null, security.Protection).Participate(null!);
-        Assert.Equal(notice, store.Notice);
+        Assert.Equal(notice, store.Notice?.Invoke());
     }
 
     [Fact]

@@ -11,10 +11,10 @@ internal sealed class TestAuthority : IDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("certificates-").FullName;
 
-    public TestAuthority()
+    public TestAuthority(int rootDays = 1000, int intermediateDays = 1000)
     {
-        using X509Certificate2 root = Create($"root-{Guid.NewGuid()}", null, 1000, Authority());
-        Intermediate = Create($"issuer-{Guid.NewGuid()}", root, 1000, Authority());
+        using X509Certificate2 root = Create($"root-{Guid.NewGuid()}", null, rootDays, Authority());
+        Intermediate = Create($"issuer-{Guid.NewGuid()}", root, intermediateDays, Authority());
         Ca = Write(root.ExportCertificatePem() + "\n");
 
         static X509Extension Authority() => X509BasicConstraintsExtension.CreateForCertificateAuthority();
@@ -66,7 +66,8 @@ internal sealed class TestAuthority : IDisposable
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         foreach (X509Extension extension in extensions) request.CertificateExtensions.Add(extension);
         return issuer is null ? request.CreateSelfSigned(EndAfter(-100), EndAfter(days))
-            : request.Create(issuer, EndAfter(-100), EndAfter(days), Guid.NewGuid().ToByteArray())
-                .CopyWithPrivateKey(key);
+            // This overload, like OpenSSL, lets a certificate outlive its issuer.
+            : request.Create(issuer.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer.GetECDsaPrivateKey()!),
+                EndAfter(-100), EndAfter(days), Guid.NewGuid().ToByteArray()).CopyWithPrivateKey(key);
     }
 }
