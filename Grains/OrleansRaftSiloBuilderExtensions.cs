@@ -28,6 +28,9 @@ public static class OrleansRaftSiloBuilderExtensions
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
         services.AddOptions<ClusterMembershipOptions>().Configure<IOptions<OrleansRaftOptions>>(TuneMembership);
         ProtectionReport.AddTo(services);
+        SiloEnd.AddTo(services);
+        services.AddSingleton(s => new StorageFailures(() =>
+            s.GetRequiredService<SiloNodes>().Hosted.Select(node => node.Store?.Storage.Failure)));
         services.AddSingleton<SiloAddresses>();
         services.AddSingleton<NodePlaces>();
         services.AddSingleton<SiloTransportClient>();
@@ -38,7 +41,8 @@ public static class OrleansRaftSiloBuilderExtensions
             s.GetRequiredService<ILocalSiloDetails>(),
             s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<SiloNetwork>(),
             s.GetRequiredService<NodePlaces>(), s.GetRequiredService<Departures>(),
-            s.GetRequiredService<SiloVersions>(), s.GetRequiredService<ILogger<SiloNode>>()));
+            s.GetRequiredService<SiloVersions>(), s.GetRequiredService<SiloEnd>(),
+            s.GetRequiredService<ILogger<SiloNode>>()));
         services.AddSingleton<SlotHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SiloNodes>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SlotHost>());

@@ -11,7 +11,7 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
     /// <exception cref="ArgumentException">The host name has no address.</exception>
     public static async Task<SiloEndpoints> ResolveAsync(SiloSettings settings, CancellationToken cancellationToken)
     {
-        IPAddress advertised = await ResolveAsync(settings.Network.Address, cancellationToken);
+        IPAddress advertised = await ResolveAsync(settings.Network.Address, settings.Clustering.Seeds, cancellationToken);
         IPAddress any = advertised.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any;
         IPAddress listens = settings.Network.ListensOnAny ? any : advertised;
         return new SiloEndpoints(advertised, new IPEndPoint(listens, settings.Network.SiloPort),
@@ -42,7 +42,7 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
         return null;
     }
 
-    private static async Task<IPAddress> ResolveAsync(string address, CancellationToken cancellationToken)
+    private static async Task<IPAddress> ResolveAsync(string address, string? seeds, CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(address, out IPAddress? written)) return written;
         IPAddress[] found;
@@ -56,7 +56,7 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
                 $"{SiloSettings.Section}:Address (--address) is '{address}', which cannot be resolved "
                 + $"({failure.Message}); write an IP address or a name that resolves.", failure);
         }
-        return new LocalMachine().ChooseAddress(found)
+        return AddressChoice.For(seeds).FromSetting(found)
             ?? throw new ArgumentException($"{SiloSettings.Section}:Address (--address) is '{address}', which resolves "
                 + "to no IP address; write an IP address or a name that resolves.");
     }

@@ -12,6 +12,7 @@ namespace Orleans.Raft.Silo;
 /// <summary>Runs a silo with checked settings until it stops, and returns the exit code.</summary>
 internal sealed class SiloRun(SiloSettings settings, IConfiguration configuration)
 {
+    public const int Failed = 1;
     public const int BadStart = 2;
 
     /// <summary>
@@ -44,7 +45,12 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         Console.WriteLine($"ready {settings.Name}");
         CancellationToken ended = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         await Task.WhenAny(signals.First, Task.Delay(Timeout.InfiniteTimeSpan, ended));
-        return await StopAsync(host);
+        string? why = signals.First.IsCompleted
+            ? null
+            : host.Services.GetRequiredService<OrleansRaftHealth>().WhyNotLive;
+        if (why is not null) await Console.Error.WriteLineAsync($"ERR Storage: {settings.Name} stops: {why}");
+        int stopped = await StopAsync(host);
+        return why is null ? stopped : Failed;
     }
 
     public static int Refuse(string code, string message)

@@ -19,11 +19,13 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private readonly SiloVersions _versions;
     private readonly NodePlaces _places;
     private readonly Departures _departures;
+    private readonly SiloEnd _end;
     private readonly ILogger<SiloNode> _logger;
     private bool _disposed;
 
     internal SiloNodes(IOptions<OrleansRaftOptions> options, ILocalSiloDetails silo, IGrainFactory grains,
-        SiloNetwork network, NodePlaces places, Departures departures, SiloVersions versions, ILogger<SiloNode> logger)
+        SiloNetwork network, NodePlaces places, Departures departures, SiloVersions versions, SiloEnd end,
+        ILogger<SiloNode> logger)
     {
         Options = options.Value;
         SiloName = silo.Name;
@@ -32,6 +34,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         _versions = versions;
         _places = places;
         _departures = departures;
+        _end = end;
         _logger = logger;
     }
 
@@ -52,7 +55,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// Why this silo is not ready for clients; null while every replica of this silo leads or follows a leader.
     /// </summary>
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
-        : Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
+        : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
             ?? (_serving.Task.IsCompletedSuccessfully ? null : $"{SiloName} starts");
 
@@ -60,7 +63,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// Why this silo cannot work again until it is restarted; null while it works. A slot that another silo has opened
     /// does not count as a failure.
     /// </summary>
-    public string? WhyNotLive => Hosted.Where(node => !node.IsFenced && !node.IsExpelledSlot)
+    public string? WhyNotLive => _end.Reason ?? Hosted.Where(node => !node.IsFenced && !node.IsExpelledSlot)
         .Select(node => node.WhyNotLive).FirstOrDefault(why => why is not null)
         ?? _serving.Task.Exception?.InnerException?.Message;
 

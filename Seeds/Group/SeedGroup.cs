@@ -43,6 +43,9 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Why this seed cannot work again until it is restarted; null if it works or is not a seed.</summary>
     public string? Failure => _node?.Failure;
 
+    /// <summary>Why this seed's storage has stopped; null while it works.</summary>
+    public Exception? StorageFailure => _node?.StorageFailure;
+
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
 
@@ -103,7 +106,23 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (_node is { IsOpen: false } node) _joining = Task.Run(() => JoinAsync(node, started));
     }
 
-    public void LogWaiting() => SeedLog.Waiting(_logger, _own is null ? "not a seed" : "a seed", Links.Describe());
+    /// <summary>Warns if a seed is missing. If all of them answer, the start is only slow.</summary>
+    public void LogWaiting()
+    {
+        IReadOnlyList<SeedContact> answering = Links.Contacts;
+        string[] missing = [.. answering.SelectMany(seed => seed.Hello.Members).Distinct()
+            .Except(answering.Select(seed => seed.Node)).Select(SeedNames.SiloOf)];
+        string role = _own is null ? "not a seed" : "a seed";
+        if (Links.Listed.Any(link => !IsOwn(link)
+            && (link.Contact is not { } seed || Links.WhyForeign(seed.Hello) is not null)))
+            SeedLog.Waiting(_logger, role, Links.Describe());
+        else if (missing.Length > 0)
+            SeedLog.Waiting(_logger, role, $"These seeds of the cluster do not answer: {string.Join(", ", missing)}.");
+        else SeedLog.WaitingForLeader(_logger);
+
+        // A lone seed can be slow to answer itself.
+        bool IsOwn(SeedLink link) => Links.Listed.Count == 1 && link.Address == _own?.Address;
+    }
 
     public Task HandOverAsync() => _node?.HandOverAsync() ?? Task.CompletedTask;
 

@@ -8,6 +8,9 @@ internal static partial class SeedLog
         + "had a single seed needs all of them. Any other cluster needs a majority. {Seeds}")]
     public static partial void Waiting(ILogger logger, string role, string seeds);
 
+    [LoggerMessage(154, LogLevel.Information, "All seeds answer. This silo waits until their group has a leader.")]
+    public static partial void WaitingForLeader(ILogger logger);
+
     [LoggerMessage(151, LogLevel.Critical, "This silo has stopped working as a seed: {Why}")]
     public static partial void Failed(ILogger logger, Exception failure, string why);
 

@@ -41,7 +41,9 @@ internal sealed class SeedNode : IAsyncDisposable
     public FormationRecord? Record => Formed?.Formation ?? _stored;
 
     /// <summary>Why this node cannot work again until it is restarted; null while it works.</summary>
-    public string? Failure => _failure ?? _store?.Storage.Failure?.Message ?? _store?.Refusal;
+    public string? Failure => _failure ?? StorageFailure?.Message ?? _store?.Refusal;
+
+    public Exception? StorageFailure => _store?.Storage.Failure;
 
     private StoreNode? Formed => _store is { Formed.IsCompletedSuccessfully: true } store ? store : null;
 

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
@@ -16,8 +17,8 @@ internal static class SeedClustering
         services.KeepSiloName(_ => true);
         services.AddSingleton(provider =>
             new SeedList(provider.GetOptions<OrleansRaftSiloOptions>(), Dns.GetHostName(), HostAddress.Resolve));
-        services.Complete<EndpointOptions>((endpoints, provider) =>
-            provider.GetRequiredService<SeedList>().Complete(endpoints));
+        services.Complete<EndpointOptions>((endpoints, provider) => provider.GetRequiredService<SeedList>()
+            .Complete(endpoints, provider.GetRequiredService<SiloFolder>().LastRun?.Endpoint.Address));
         services.AddSingleton<SeedEpoch>().AddSingleton(CreateGroup);
         services.AddSingleton(provider => new LeavingMembershipTable(
             new SeedMembershipTable(provider.GetRequiredService<SeedGroup>().Store,
@@ -30,6 +31,9 @@ internal static class SeedClustering
         EnteringLifetime.Wrap(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeedLifecycle>();
         services.AddGrainService<SiloGreeting>();
+        SiloEnd.AddTo(services);
+        services.AddSingleton(provider =>
+            new StorageFailures(() => [provider.GetRequiredService<SeedGroup>().StorageFailure]));
         services.ConfigureFirst<ClusterMembershipOptions>(TuneFailover);
         services.AddHealthChecks().AddCheck<SeedHealthCheck>("orleans-raft-seeds", tags: ["live", "ready"]);
     }

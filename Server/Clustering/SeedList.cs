@@ -7,9 +7,11 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Works out from the list of seeds which address this silo has, and whether it is a seed itself.</summary>
 /// <param name="resolve">The addresses of a host; none if its name does not resolve yet.</param>
-internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, Func<string, IPAddress[]> resolve)
+/// <param name="machine">Null for this machine.</param>
+internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, Func<string, IPAddress[]> resolve,
+    LocalMachine? machine = null)
 {
-    private readonly LocalMachine _machine = new();
+    private readonly LocalMachine _machine = machine ?? new();
 
     private readonly (HostAddress Seed, IPAddress[] Addresses)[] _entries = options.Seeds is null
         ? []
@@ -21,22 +23,24 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
     // An even number of replicas survives no more failures than the odd number below it.
     private int Replicas => Math.Clamp((_entries.Length - 1) | 1, 3, FormationPlan.MaxReplicationFactor);
 
-    public void Complete(EndpointOptions endpoints)
+    /// <param name="earlier">The address that the silo had in its last run.</param>
+    public void Complete(EndpointOptions endpoints, IPAddress? earlier = null)
     {
+        var choice = new AddressChoice(_machine, [.. _entries.Select(entry => entry.Addresses)], earlier);
         endpoints.SiloPort = options.SiloPort ?? endpoints.SiloPort;
         endpoints.GatewayPort = options.GatewayPort ?? endpoints.GatewayPort;
         if (endpoints.GatewayPort == endpoints.SiloPort)
             throw OrleansRaftSiloOptions.Refuse("GatewayPort", endpoints.GatewayPort, "a port other than SiloPort");
         if (options.Address is { } address)
         {
-            endpoints.AdvertisedIPAddress = _machine.ChooseAddress(resolve(address))
+            endpoints.AdvertisedIPAddress = choice.FromSetting(resolve(address))
                 ?? throw OrleansRaftSiloOptions.Refuse("Address", address, "an IP address or a name that resolves");
             if (IPAddress.IsLoopback(endpoints.AdvertisedIPAddress)
                 && !_entries.All(e => e.Addresses.All(_machine.Has)))
                 throw OrleansRaftSiloOptions.Refuse("Address", address,
                     $"an address that the other seeds can reach, but it resolves to {endpoints.AdvertisedIPAddress}");
         }
-        else if (endpoints.AdvertisedIPAddress is null && ChooseAddress() is { } chosen)
+        else if (endpoints.AdvertisedIPAddress is null && ChooseAddress(choice) is { } chosen)
         {
             endpoints.AdvertisedIPAddress = chosen;
         }
@@ -68,16 +72,12 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
     }
 
     /// <summary>Chooses this silo's address from the list of seeds; null if Orleans should choose it.</summary>
-    private IPAddress? ChooseAddress()
+    private IPAddress? ChooseAddress(AddressChoice choice)
     {
         // Many systems resolve their own host name to a loopback address, although others reach them by that name.
         if (_entries.All(entry => entry.Addresses.Length > 0 && entry.Addresses.All(IPAddress.IsLoopback)
             && !IsHostName(entry.Seed))) return IPAddress.Loopback;
-        IPAddress[] outside = [.. _entries.SelectMany(entry => entry.Addresses)
-            .Where(address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal)];
-        return _machine.ChooseAddress(outside) is not { } best ? null
-            : _machine.Has(best) ? best
-            : LocalMachine.AddressTowards(new IPEndPoint(best, HostAddress.SeedPort));
+        return choice.FromSeeds();
     }
 
     private bool IsHere(HostAddress seed, IPAddress[] addresses, IPAddress advertised, bool listensOnAll)

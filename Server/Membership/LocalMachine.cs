@@ -1,24 +1,42 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>This machine's addresses and ports.</summary>
-internal sealed class LocalMachine
+/// <param name="listAddresses">Lists the addresses of all interfaces, each with the prefix length of its network.</param>
+/// <param name="route">The address from which this machine reaches another; null if it has no route there.</param>
+internal sealed class LocalMachine(Func<IEnumerable<(IPAddress Address, int PrefixLength)>> listAddresses,
+    Func<IPAddress, IPAddress?> route)
 {
-    private readonly Lazy<HashSet<IPAddress>> _addresses = new(() => [.. NetworkInterface.GetAllNetworkInterfaces()
-        .SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(own => own.Address)]);
+    private readonly Lazy<(IPAddress Address, int PrefixLength)[]> _addresses = new(() => [.. listAddresses()]);
 
-    public bool Has(IPAddress address) => IPAddress.IsLoopback(address) || _addresses.Value.Contains(address);
+    public LocalMachine() : this(ListAddresses, other => AddressTowards(new IPEndPoint(other, HostAddress.SeedPort)))
+    {
+    }
+
+    public bool Has(IPAddress address) =>
+        IPAddress.IsLoopback(address) || _addresses.Value.Any(own => own.Address.Equals(address));
+
+    /// <summary>The address from which this machine would reach another; null if it has no route there.</summary>
+    public IPAddress? RouteTo(IPAddress other) => route(other);
+
+    /// <summary>Whether <paramref name="address"/> lies in the network of this machine's address
+    /// <paramref name="own"/>.</summary>
+    public bool SharesNetwork(IPAddress own, IPAddress address) => _addresses.Value.Any(known =>
+        known.Address.Equals(own) && new IPNetwork(own, known.PrefixLength).Contains(address));
 
     /// <summary>Chooses which of a host name's addresses other machines should use to reach this machine.</summary>
     public IPAddress? ChooseAddress(IEnumerable<IPAddress> addresses) => addresses.OrderByDescending(Has)
         .ThenBy(IPAddress.IsLoopback).ThenByDescending(address => address.AddressFamily == AddressFamily.InterNetwork)
         .FirstOrDefault();
 
-    /// <summary>The address from which this machine would reach another; null if it has no route there.</summary>
-    public static IPAddress? AddressTowards(IPEndPoint other)
+    private static IEnumerable<(IPAddress, int)> ListAddresses() => NetworkInterface.GetAllNetworkInterfaces()
+        .SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(own => (own.Address, own.PrefixLength));
+
+    private static IPAddress? AddressTowards(IPEndPoint other)
     {
         try
         {

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
@@ -15,12 +16,12 @@ internal sealed class TestSeeds : IAsyncDisposable
 
     public string DirectoryOf(string name) => Path.Combine(_directory, name);
 
-    public SeedGroup Create(string name, int port, int[] list, string cluster = Cluster) => Keep(new SeedGroup(cluster,
-        HostAddress.ParseSeeds(ReservedPorts.AsSeeds(list)),
-        new SeedSettings(name, DirectoryOf(name), new IPEndPoint(IPAddress.Loopback, port), new("127.0.0.1", port), 3)
-        {
-            GoneAfter = TimeSpan.FromSeconds(2),
-        }, NullLogger.Instance));
+    public SeedGroup Create(string name, int port, int[] list, string cluster = Cluster, ILogger? logger = null) =>
+        Keep(new SeedGroup(cluster, HostAddress.ParseSeeds(ReservedPorts.AsSeeds(list)),
+            new SeedSettings(name, DirectoryOf(name), new(IPAddress.Loopback, port), new("127.0.0.1", port), 3)
+            {
+                GoneAfter = TimeSpan.FromSeconds(2),
+            }, logger ?? NullLogger.Instance));
 
     public Task<SeedGroup> StartAsync(string name, int port, params int[] list) => StartAsync(Create(name, port, list));
 
