@@ -78,6 +78,17 @@ public class ReferenceTableTests
                 $"{project}/README.md is missing"));
     }
 
+    [Fact]
+    public void Every_package_has_a_readme_that_begins_with_its_name() => Assert.All(Allowed.Keys, project =>
+    {
+        XDocument file = XDocument.Load(Repository.PathOf($"{project}/{project}.csproj"));
+        if (Property("IsPackable") != "true") return;
+        string package = Property("PackageId") ?? Property("AssemblyName") ?? $"Orleans.Raft.{project}";
+        Assert.Equal($"# {package}", File.ReadLines(Repository.PathOf($"{project}/PACKAGE.md")).First());
+
+        string? Property(string name) => file.Descendants(name).FirstOrDefault()?.Value;
+    });
+
     /// <summary>A project and everything that it may reference, directly or indirectly.</summary>
     private static HashSet<string> Closure(string project)
     {

@@ -1,0 +1,47 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+
+namespace Orleans.Raft.Architecture.Tests;
+
+/// <summary>Checks the pages about the store's calls against the API.</summary>
+public sealed class ExampleTests
+{
+    [Theory]
+    [InlineData("docs/use/store.md")]
+    [InlineData("docs/use/transactions.md")]
+    public void The_examples_compile(string page)
+    {
+        string[] examples = [.. new Page(page).Examples("csharp")];
+        Assert.NotEmpty(examples);
+        IEnumerable<SyntaxTree> trees = examples.Select((example, number) => CSharpSyntaxTree.ParseText($$"""
+            using System.Text;
+            using Orleans.Raft.KeyValue;
+
+            class Example{{number}}
+            {
+                async Task RunAsync(IKeyValueStore store, IClusterAdministration administration)
+                {
+                    {{example}}
+                }
+            }
+            """));
+        var compilation = CSharpCompilation.Create("examples", trees.Append(ProductCode.ImplicitUsings),
+            [.. ProductCode.Compilation.References, .. ProductCode.Assemblies("Orleans.Raft.")],
+            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary,
+                nullableContextOptions: NullableContextOptions.Enable));
+        Assert.Empty(compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning));
+    }
+
+    [Fact]
+    public void Every_call_of_the_store_is_listed()
+    {
+        IEnumerable<string> members = typeof(KeyValue.IKeyValueStore).GetMethods().Select(method => method.Name);
+        IEnumerable<string> extensions = typeof(KeyValue.IKeyValueStore).Assembly.GetExportedTypes()
+            .SelectMany(type => type.GetMethods()).Where(method => method.IsStatic
+                && method.IsDefined(typeof(System.Runtime.CompilerServices.ExtensionAttribute), inherit: false)
+                && method.GetParameters()[0].ParameterType == typeof(KeyValue.IKeyValueStore))
+            .Select(method => method.Name);
+        Page.Table.AssertSame([.. members, .. extensions],
+            new Page("docs/use/store.md").Tables.Single(table => table.Section == "All calls").Names, "docs/use/store.md");
+    }
+}
