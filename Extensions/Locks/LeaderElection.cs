@@ -28,13 +28,14 @@ public sealed class LeaderElection
         {
             await using RaftLockHandle handle =
                 (await _lock.TryAcquireAsAsync(candidate, Timeout.InfiniteTimeSpan, cancellationToken))!;
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, handle.HandleLostToken);
+            CancellationToken lost = handle.HandleLostToken;
+            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lost);
             try
             {
                 await lead(handle, term.Token);
-                if (!handle.HandleLostToken.IsCancellationRequested) return;
+                if (!lost.IsCancellationRequested) return;
             }
-            catch (OperationCanceledException) when (handle.HandleLostToken.IsCancellationRequested)
+            catch (OperationCanceledException) when (lost.IsCancellationRequested)
             {
                 // The leadership was lost and the work has stopped. The candidate waits to be elected again.
             }

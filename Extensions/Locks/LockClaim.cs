@@ -62,9 +62,15 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
         }
         catch (Exception failure) when (IsOutage(failure) || failure is ObjectDisposedException)
         {
-            LogNotReleased(context.Logger, ProviderKeys.Describe(key), LeaseTime, failure.Message);
+            ReportNotReleased(failure);
         }
     }
+
+    public void ReportNotReleased(Exception failure) =>
+        LogNotReleased(context.Logger, ProviderKeys.Describe(key), LeaseTime, failure.Message);
+
+    public void ReportFailedCallback(Exception failure) =>
+        LogFailedCallback(context.Logger, ProviderKeys.Describe(key), failure);
 
     public void ReportLoss(string reason) => LogLost(context.Logger, ProviderKeys.Describe(key), reason);
 
@@ -90,4 +96,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
 
     [LoggerMessage(LogLevel.Warning, "The lock '{Key}' was lost. {Reason}")]
     private static partial void LogLost(ILogger logger, string key, string reason);
+
+    [LoggerMessage(LogLevel.Error, "A callback on HandleLostToken of the lock '{Key}' failed.")]
+    private static partial void LogFailedCallback(ILogger logger, string key, Exception failure);
 }

@@ -24,16 +24,15 @@ public sealed class RaftLock : IDistributedLock
     /// <exception cref="KeyValueException">The store did not answer the last attempt to take it.</exception>
     public ValueTask<RaftLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        new(TryAcquireAsAsync(ThisProcess, timeout, cancellationToken));
+        new(TryAcquireAsAsync(ThisProcess, Check(timeout), cancellationToken));
 
     /// <summary>Waits for the lock and acquires it. Dispose the handle to release it.</summary>
     /// <param name="timeout">How long to wait. The default, null, waits for ever, even through outages.</param>
     /// <exception cref="TimeoutException">Others held the lock until the timeout.</exception>
     /// <exception cref="KeyValueException">The store did not answer the last attempt to take it.</exception>
-    public async ValueTask<RaftLockHandle> AcquireAsync(
+    public ValueTask<RaftLockHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken)
-        ?? throw new TimeoutException($"The lock '{Name}' did not become free within {timeout}.");
+        RequireAsync(TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), timeout);
 
     /// <summary>Acquires the lock, blocking the thread; returns null if others hold it until the timeout.</summary>
     public RaftLockHandle? TryAcquire(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -50,19 +49,19 @@ public sealed class RaftLock : IDistributedLock
     IDistributedSynchronizationHandle IDistributedLock.Acquire(
         TimeSpan? timeout, CancellationToken cancellationToken) => Acquire(timeout, cancellationToken);
 
-    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
-        TimeSpan timeout, CancellationToken cancellationToken) => await TryAcquireAsync(timeout, cancellationToken);
+    ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
+        TimeSpan timeout, CancellationToken cancellationToken) =>
+        CastAsync<RaftLockHandle?, IDistributedSynchronizationHandle?>(TryAcquireAsync(timeout, cancellationToken));
 
-    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
-        TimeSpan? timeout, CancellationToken cancellationToken) => await AcquireAsync(timeout, cancellationToken);
+    ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
+        TimeSpan? timeout, CancellationToken cancellationToken) =>
+        CastAsync<RaftLockHandle, IDistributedSynchronizationHandle>(AcquireAsync(timeout, cancellationToken));
 
     internal async Task<string?> GetHolderAsync(CancellationToken token) =>
         await _context.Store.ReadAsync(_key, default, token) is { } row ? LockClaim.HolderOf(row) : null;
 
     internal async Task<RaftLockHandle?> TryAcquireAsAsync(string holder, TimeSpan timeout, CancellationToken token)
     {
-        if (timeout != Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromMilliseconds(int.MaxValue));
         token.ThrowIfCancellationRequested();
         using var timer = new CancellationTokenSource(timeout);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(token, timer.Token);
@@ -83,6 +82,19 @@ public sealed class RaftLock : IDistributedLock
             if (handle is null) await claim.ReleaseAsync();
         }
     }
+
+    /// <summary>No caller of this is an async method, so that a bad timeout throws at the call.</summary>
+    private static TimeSpan Check(TimeSpan timeout)
+    {
+        if (timeout != Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromMilliseconds(int.MaxValue));
+        return timeout;
+    }
+
+    private static async ValueTask<TBase> CastAsync<T, TBase>(ValueTask<T> attempt) where T : TBase => await attempt;
+
+    private async ValueTask<RaftLockHandle> RequireAsync(ValueTask<RaftLockHandle?> attempt, TimeSpan? timeout) =>
+        await attempt ?? throw new TimeoutException($"The lock '{Name}' did not become free within {timeout}.");
 
     /// <summary>Tries at least once, and returns the fencing token.</summary>
     private async Task<long> TakeWhenFreeAsync(LockClaim claim, CancellationToken waiting)

@@ -3,23 +3,21 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>A lock that is held. It is renewed in the background until the handle is disposed.</summary>
+/// <summary>
+/// A lock that is held. It is renewed in the background until the handle is disposed. Keep a reference to the handle:
+/// if it is collected, the lock is freed.
+/// </summary>
 public sealed class RaftLockHandle : IDistributedSynchronizationHandle
 {
     private readonly LockClaim _claim;
-    private readonly CancellationTokenSource _lost = new();
-    private readonly CancellationTokenSource _released = new();
-    private readonly Task _renewing;
+    private readonly LockKeeper _keeper;
     private int _isDisposed;
 
-    internal RaftLockHandle(LockClaim claim, long fencingToken)
-    {
-        _claim = claim;
-        FencingToken = fencingToken;
-        HandleLostToken = _lost.Token;
-        // On the thread pool, so that a busy grain does not delay its own renewals.
-        _renewing = Task.Run(KeepAsync);
-    }
+    internal RaftLockHandle(LockClaim claim, long fencingToken) =>
+        (_claim, _keeper, FencingToken) = (claim, new LockKeeper(claim), fencingToken);
+
+    // The keeper is null if the constructor has thrown.
+    ~RaftLockHandle() => _keeper?.Abandon();
 
     /// <summary>
     /// A number that is larger than that of every earlier holder of this lock. Send it with each request to the
@@ -27,9 +25,17 @@ public sealed class RaftLockHandle : IDistributedSynchronizationHandle
     /// </summary>
     public long FencingToken { get; }
 
-    /// <summary>Cancelled when the lock could not be renewed, shortly before another caller can get it. Disposing the
-    /// handle does not cancel it.</summary>
-    public CancellationToken HandleLostToken { get; }
+    /// <summary>Cancelled when the lock could not be renewed, shortly before another caller can get it, even if the
+    /// thread pool is busy. Disposing the handle does not cancel a token that was read before.</summary>
+    /// <exception cref="ObjectDisposedException">The handle is disposed, so the lock is no longer held.</exception>
+    public CancellationToken HandleLostToken
+    {
+        get
+        {
+            ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) == 1, this);
+            return _keeper.Lost;
+        }
+    }
 
     /// <summary>Adds a condition to a transaction, so that it commits only while this handle holds the lock.</summary>
     public StoreTransaction Fence(StoreTransaction transaction)
@@ -39,62 +45,17 @@ public sealed class RaftLockHandle : IDistributedSynchronizationHandle
     }
 
     /// <summary>Releases the lock, blocking the thread. If the store is not available, the lease runs out.</summary>
-    public void Dispose() => Blocking.Run(() => DisposeAsync().AsTask());
+    public void Dispose()
+    {
+        GC.SuppressFinalize(this);
+        Blocking.Run(() => DisposeAsync().AsTask());
+    }
 
     /// <summary>Releases the lock. If the store is not available, the lease runs out.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _isDisposed, 1) == 1) return;
-        await _released.CancelAsync();
-        await _renewing;
-        _released.Dispose();
-        await _claim.ReleaseAsync();
-    }
-
-    private async Task KeepAsync()
-    {
-        string reason = "It was not renewed within its lease.";
-        try
-        {
-            while (await RenewInTimeAsync()) continue;
-            reason = "Its row expired or was deleted.";
-        }
-        catch (OperationCanceledException)
-        {
-            // The lease ended or the handle was disposed.
-        }
-        catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException)
-        {
-            reason = failure.Message;
-        }
-        finally
-        {
-            if (!_released.IsCancellationRequested)
-            {
-                // Not awaited: a callback may dispose this handle, which waits for this method.
-                _ = _lost.CancelAsync();
-                _claim.ReportLoss(reason);
-            }
-        }
-    }
-
-    /// <exception cref="OperationCanceledException">The lease ended first, or the handle was disposed.</exception>
-    private async Task<bool> RenewInTimeAsync()
-    {
-        TimeSpan left = TimeSpan.FromTicks(Math.Max(0, _claim.TimeLeft.Ticks));
-        using var lease = CancellationTokenSource.CreateLinkedTokenSource(_released.Token);
-        lease.CancelAfter(left);
-        for (TimeSpan pause = left / 3; ; pause = LockClaim.RetryPause)
-        {
-            await Task.Delay(pause, lease.Token);
-            try
-            {
-                return await _claim.RenewAsync(lease.Token).WaitAsync(lease.Token) is not null;
-            }
-            catch (KeyValueException failure) when (LockClaim.IsOutage(failure))
-            {
-                // The store may come back before the lease ends.
-            }
-        }
+        if (Interlocked.Exchange(ref _isDisposed, 1) == 1) return ValueTask.CompletedTask;
+        GC.SuppressFinalize(this);
+        return new ValueTask(_keeper.ReleaseAsync());
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
@@ -106,6 +107,69 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     }
 
     [Fact]
+    public async Task A_loss_is_reported_without_the_thread_pool_and_whatever_other_callbacks_do()
+    {
+        // The renewals never end, as if no thread were free to run them.
+        var never = new TaskCompletionSource();
+        using var stuck = new ManualResetEventSlim();
+        var isOnPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var isBlocking = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using RaftLockHandle first = await Locks(_store, leaseSeconds: 2).CreateLock(NewName()).AcquireAsync();
+        await using RaftLockHandle held = await Locks(_store, leaseSeconds: 2).CreateLock(_name).AcquireAsync();
+        first.HandleLostToken.Register(() =>
+        {
+            isBlocking.SetResult();
+            stuck.Wait(Deadline);
+        });
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.HandleLostToken);
+        linked.Token.Register(() => isOnPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+        linked.Token.Register(() => throw new InvalidOperationException("This must not end the process."));
+        _store.Before = _ => never.Task;
+        await Task.WhenAll(isBlocking.Task, isOnPool.Task).WaitAsync(Deadline);
+        stuck.Set();
+        _store.Before = _ => Task.CompletedTask;
+        Assert.False(await isOnPool.Task);
+    }
+
+    [Fact]
+    public async Task A_dropped_handle_frees_its_lock_when_it_is_collected()
+    {
+        CancellationToken lost = await AcquireAndDropAsync();
+        await RaftTestCluster.WaitAsync("the handle is collected", () =>
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+            return lost.IsCancellationRequested;
+        });
+        await using RaftLockHandle next = await Rival.AcquireAsync(Deadline);
+    }
+
+    [Theory]
+    [InlineData(-2)]
+    [InlineData(int.MaxValue)]
+    public void A_bad_timeout_throws_at_the_call(int seconds)
+    {
+        (IDistributedLock plain, TimeSpan timeout) = (Rival, TimeSpan.FromSeconds(seconds));
+        Action[] calls =
+        [
+            () => plain.Acquire(timeout), () => plain.TryAcquire(timeout),
+            () => plain.AcquireAsync(timeout).AsTask(), () => plain.TryAcquireAsync(timeout).AsTask(),
+            () => Rival.AcquireAsync(timeout).AsTask(), () => Rival.TryAcquireAsync(timeout).AsTask(),
+        ];
+        Assert.All(calls, call => Assert.Throws<ArgumentOutOfRangeException>("timeout", call));
+    }
+
+    [Fact]
+    public async Task A_disposed_handle_has_no_token_and_does_not_cancel_the_one_that_it_had()
+    {
+        RaftLockHandle held = await Rival.AcquireAsync();
+        CancellationToken lost = held.HandleLostToken;
+        await held.DisposeAsync();
+        Assert.Throws<ObjectDisposedException>(() => held.HandleLostToken);
+        Assert.False(lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public void A_wrong_setup_says_what_to_change()
     {
         using ServiceProvider services = new ServiceCollection()
@@ -118,6 +182,9 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
 
     private static RaftLockProvider Locks(IKeyValueStore store, int leaseSeconds = 3600) =>
         new(store, new OrleansRaftLockOptions { LeaseTime = TimeSpan.FromSeconds(leaseSeconds) });
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private async Task<CancellationToken> AcquireAndDropAsync() => (await Rival.AcquireAsync()).HandleLostToken;
 
     private async Task<bool> CanWriteAsync(RaftLockHandle held) =>
         (await held.Fence(cluster.Store.Transaction()).Put(_name, "written").CommitAsync()).Committed;
