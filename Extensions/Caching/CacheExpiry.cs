@@ -18,12 +18,15 @@ internal readonly record struct CacheExpiry(long AbsoluteTicks, long SlidingTick
 
     public static CacheExpiry Of(DistributedCacheEntryOptions options, DateTimeOffset now)
     {
-        TimeSpan? absolute = options.AbsoluteExpirationRelativeToNow ?? options.AbsoluteExpiration - now;
-        if (absolute <= TimeSpan.Zero)
+        // As in the Redis cache, this is refused even if a relative expiry takes its place.
+        if (options.AbsoluteExpiration <= now)
         {
-            throw new ArgumentOutOfRangeException(nameof(options), options.AbsoluteExpiration,
-                "AbsoluteExpiration has passed already; it must be in the future.");
+#pragma warning disable CA2208 // Callers that were written for the Redis cache expect this parameter name.
+            throw new ArgumentOutOfRangeException(nameof(options.AbsoluteExpiration), options.AbsoluteExpiration,
+                "The absolute expiration value must be in the future.");
+#pragma warning restore CA2208
         }
+        TimeSpan? absolute = options.AbsoluteExpirationRelativeToNow ?? options.AbsoluteExpiration - now;
         return new CacheExpiry(absolute is { } time ? now.UtcTicks + Math.Min(time.Ticks, LongestTicks) : 0,
             Math.Min(options.SlidingExpiration?.Ticks ?? 0, LongestTicks));
     }

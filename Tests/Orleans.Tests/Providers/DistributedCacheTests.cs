@@ -82,6 +82,9 @@ public sealed class DistributedCacheTests(ProviderCluster cluster)
         await Assert.ThrowsAsync<ArgumentNullException>(() => Cache.GetAsync(null!));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() =>
             Cache.SetAsync(_key, new byte[1], new() { AbsoluteExpiration = DateTimeOffset.UnixEpoch }));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>("AbsoluteExpiration", () => Cache.SetAsync(_key,
+            new byte[1],
+            new() { AbsoluteExpiration = DateTimeOffset.UnixEpoch, AbsoluteExpirationRelativeToNow = Hour }));
         Assert.Equal(0, _store.Calls);
     }
 
