@@ -1,10 +1,13 @@
+using System.Buffers.Binary;
+
 namespace Orleans.Raft.Extensions;
 
 /// <summary>The row under a record's key. It holds the value, names its chunks, or marks it as cleared.</summary>
 internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet? Chunks)
 {
     /// <summary>
-    /// The header holds the row's kind and eight random bytes that let a writer recognize its own write.
+    /// The header holds the row's kind and a stamp: eight bytes that let a writer recognize its own write. The stamp is
+    /// random unless the writer chooses it.
     /// </summary>
     public const int HeaderBytes = 9;
 
@@ -12,11 +15,17 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
     private const byte ChunkedKind = 2;
     private const byte ClearedKind = 3;
 
-    public static byte[] Inline(ReadOnlySpan<byte> value) => Encode(InlineKind, value);
+    public static byte[] Inline(ReadOnlySpan<byte> value, long? stamp = null) => Encode(InlineKind, value, stamp);
 
-    public static byte[] Chunked(ChunkSet chunks) => Encode(ChunkedKind, RowFormat.Write(chunks.Write));
+    public static byte[] Chunked(ChunkSet chunks, long? stamp = null) =>
+        Encode(ChunkedKind, RowFormat.Write(chunks.Write), stamp);
 
-    public static byte[] Cleared() => Encode(ClearedKind, []);
+    public static byte[] Cleared(long? stamp = null) => Encode(ClearedKind, [], stamp);
+
+    /// <summary>A copy of a row with another stamp. It has the same size.</summary>
+    public static byte[] Restamp(ReadOnlySpan<byte> row, long stamp) => Encode(row[0], row[HeaderBytes..], stamp);
+
+    public static long StampOf(ReadOnlySpan<byte> row) => BinaryPrimitives.ReadInt64LittleEndian(row[1..]);
 
     public static RecordHead Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
         (row.Length < HeaderBytes ? 0 : row.Span[0]) switch
@@ -27,11 +36,11 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
             _ => throw RowFormat.Unreadable(key),
         };
 
-    private static byte[] Encode(byte kind, ReadOnlySpan<byte> content)
+    private static byte[] Encode(byte kind, ReadOnlySpan<byte> content, long? stamp)
     {
         byte[] row = new byte[HeaderBytes + content.Length];
         row[0] = kind;
-        Random.Shared.NextBytes(row.AsSpan(1..HeaderBytes));
+        BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1), stamp ?? Random.Shared.NextInt64());
         content.CopyTo(row.AsSpan(HeaderBytes));
         return row;
     }

@@ -44,12 +44,31 @@ internal sealed class RecordStore(IKeyValueStore store)
     }
 
     /// <summary>Writes a record if it still has the expected version.</summary>
+    /// <param name="stamp">Must differ from that of every other write; null for a random one.</param>
     public async Task<RecordWrite> WriteAsync(
-        byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token)
+        byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token, long? stamp = null)
     {
         ChunkSet? chunks = await UploadIfLargeAsync(key, value, token);
-        byte[] head = chunks is null ? RecordHead.Inline(value.Span) : RecordHead.Chunked(chunks);
+        byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
         return await ReplaceHeadAsync(key, head, chunks, expected, token);
+    }
+
+    /// <summary>
+    /// Gives a record a new version and keeps its value, so that no write that expects an earlier version can succeed.
+    /// The row keeps its size and its chunks. A missing record becomes a cleared one.
+    /// </summary>
+    /// <param name="read">The record as it was read; null if it was missing.</param>
+    /// <param name="stamp">Must be new. Otherwise an earlier writer that got no answer would take this row for its own
+    /// write, and go on with the new version.</param>
+    /// <returns>The record with its new version; null if it has changed since it was read.</returns>
+    public async Task<StoredRecord?> FenceAsync(byte[] key, StoredRecord? read, long stamp, CancellationToken token)
+    {
+        byte[] head = read is null ? RecordHead.Cleared(stamp) : RecordHead.Restamp(read.Head.Value.Span, stamp);
+        RecordVersion old = read?.Version ?? default;
+        StoreTransaction fence = store.Transaction().RequireVersion(key, old.Number).Put(key, head);
+        if (await CommitAsync(fence, key, head, token) is not { Committed: true, Versions: [long version] })
+            return null;
+        return new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null));
     }
 
     /// <summary>Removes a record's value if the record still has the expected version.</summary>
@@ -99,22 +118,28 @@ internal sealed class RecordStore(IKeyValueStore store)
         if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(transaction, old);
         if (chunks is not null) ChunkStore.EndLease(transaction, chunks).Delete(chunks.MarkerKey);
 
-        TransactionResult result;
-        try
-        {
-            result = await transaction.CommitAsync(token);
-        }
-        catch (OutcomeUnknownException)
-        {
-            if (await FindOwnWriteAsync(key, head, token) is not { } version) throw;
-            result = new TransactionResult(Conflict: null, [version]);
-        }
+        TransactionResult result = await CommitAsync(transaction, key, head, token);
         if (result.Conflict is not { } conflict)
             return new RecordWrite(Applied: true, head is null ? default : new(result.Versions[0], chunks is not null));
         if (chunks is not null) await _chunks.DiscardAsync(chunks, token);
         return conflict.Condition == 0
             ? new RecordWrite(Applied: false, new RecordVersion(conflict.Version, HasChunks: false))
             : throw ChunkStore.Interrupted(key);
+    }
+
+    /// <summary>Commits a transaction whose first write sets or deletes a record's head.</summary>
+    private async Task<TransactionResult> CommitAsync(
+        StoreTransaction transaction, byte[] key, byte[]? head, CancellationToken token)
+    {
+        try
+        {
+            return await transaction.CommitAsync(token);
+        }
+        catch (OutcomeUnknownException)
+        {
+            if (await FindOwnWriteAsync(key, head, token) is not { } version) throw;
+            return new TransactionResult(Conflict: null, [version]);
+        }
     }
 
     /// <summary>

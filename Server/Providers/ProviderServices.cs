@@ -33,10 +33,21 @@ internal static class ProviderServices
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.AddCheckedOptions(name, configure, options => options.Validate());
-        services.TryAddEnumerable(ServiceDescriptor
-            .Transient<IPostConfigureOptions<T>, DefaultStorageProviderSerializerOptionsConfigurator<T>>());
+        services.AddOptions<T>(name).PostConfigure<IServiceProvider>((options, provider) =>
+            options.GrainStorageSerializer ??= provider.GetKeyedService<IGrainStorageSerializer>(name)
+                ?? (UsesOrleansJson(services)
+                    ? new StateJson(provider)
+                    : provider.GetRequiredService<IGrainStorageSerializer>()));
     }
+
+    /// <summary>Whether a provider of the given kind and name is registered.</summary>
+    public static bool Has<T>(this IServiceCollection services, string name) =>
+        services.Any(service => service.ServiceType == typeof(T) && name.Equals(service.ServiceKey));
 
     public static ClusterOptions GetCluster(this IServiceProvider services) =>
         services.GetRequiredService<IOptions<ClusterOptions>>().Value;
+
+    private static bool UsesOrleansJson(IServiceCollection services) =>
+        services.Last(service => service.ServiceType == typeof(IGrainStorageSerializer) && !service.IsKeyedService)
+            .ImplementationType == typeof(JsonGrainStorageSerializer);
 }

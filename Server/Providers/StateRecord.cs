@@ -1,3 +1,4 @@
+using Newtonsoft.Json;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Storage;
@@ -14,6 +15,19 @@ internal readonly record struct StateRecord(GrainId Grain, string Name)
             ? bytes
             : throw new ArgumentException($"The state '{Name}' of {Grain} has {bytes.Length} bytes; "
                 + $"{nameof(options.MaxStateBytes)} allows {options.MaxStateBytes}. Nothing was written.");
+    }
+
+    /// <exception cref="InvalidDataException">The state names a class that does not exist.</exception>
+    public T? Deserialize<T>(ReadOnlyMemory<byte> bytes, OrleansRaftStateOptions options)
+    {
+        try
+        {
+            return options.GrainStorageSerializer.Deserialize<T>(bytes);
+        }
+        catch (JsonException failure) when (failure.GetBaseException() is MissingClassException missing)
+        {
+            throw new InvalidDataException($"The state '{Name}' of {Grain} cannot be read. {missing.Message}");
+        }
     }
 
     /// <summary>The ETag after a write.</summary>

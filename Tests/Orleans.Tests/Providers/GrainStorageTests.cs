@@ -49,6 +49,15 @@ public sealed class GrainStorageTests(ProviderCluster cluster)
     }
 
     [Fact]
+    public async Task Reading_an_ordinary_state_writes_nothing()
+    {
+        Assert.Equal((0, null, false), await ReadAsync("Default", "s", _grain));
+        var state = new GrainState<int>(1);
+        await Storage("Default").WriteStateAsync("s", _grain, state);
+        Assert.Equal((1, state.ETag, true), await ReadAsync("Default", "s", _grain));
+    }
+
+    [Fact]
     public async Task Similar_and_long_names_have_their_own_states()
     {
         string huge = new('x', 10_000);

@@ -14,6 +14,12 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     /// </summary>
     public Func<int, Task> Before { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Runs just before a transaction is sent.</summary>
+    public Action<StoreTransaction> BeforeCommit { get; set; } = _ => { };
+
+    /// <summary>The limit that the store reports. With the default, a few kilobytes make several chunks.</summary>
+    public int MaxValueBytes { get; init; } = 1000;
+
     /// <summary>The number of a write that is applied, but whose answer is lost.</summary>
     public int LostAnswer { get; init; }
 
@@ -27,7 +33,11 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
         call => call >= first ? throw new UnavailableException("The test has cut the connection.") : Task.CompletedTask;
 
     public Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken) =>
-        CallAsync(() => store.CommitAsync(transaction, cancellationToken));
+        CallAsync(() =>
+        {
+            BeforeCommit(transaction);
+            return store.CommitAsync(transaction, cancellationToken);
+        });
 
     public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
         ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken) =>
@@ -67,9 +77,8 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
         store.BatchAsync(operations, cancellationToken);
 
-    /// <summary>Reports a small value limit, so that a few kilobytes make several chunks.</summary>
     public ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken) =>
-        new(new StoreLimits { MaxValueBytes = 1000 });
+        new(new StoreLimits { MaxValueBytes = MaxValueBytes });
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call)
     {

@@ -23,14 +23,14 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
     public async Task Another_activation_finds_what_was_committed_and_what_is_still_prepared()
     {
         ITransactionalStateStorage<Balance> storage = Open();
-        Assert.Null((await storage.Load()).ETag);
-        string etag = await storage.Store(null, new(), [.. Enumerable.Range(1, 5).Select(i => Step(i, i))], null, null);
+        string? etag = (await storage.Load()).ETag;
+        etag = await storage.Store(etag, new(), [.. Enumerable.Range(1, 5).Select(i => Step(i, i))], null, null);
         var metadata = new TransactionalStateMetaData();
         metadata.CommitRecords[Guid.NewGuid()] = new() { WriteParticipants = [Manager] };
-        etag = await storage.Store(etag, metadata, [Step(4, 40)], commitUpTo: 2, abortAfter: 3);
+        await storage.Store(etag, metadata, [Step(4, 40)], commitUpTo: 2, abortAfter: 3);
 
         TransactionalStorageLoadResponse<Balance> found = await Open().Load();
-        Assert.Equal((etag, 2L, 2), (found.ETag, found.CommittedSequenceId, found.CommittedState.Amount));
+        Assert.Equal((2L, 2), (found.CommittedSequenceId, found.CommittedState.Amount));
         Assert.Equal([(3L, 3), (4L, 40)], found.PendingStates.Select(step => (step.SequenceId, step.State.Amount)));
         Assert.Equal(Manager.Reference, found.PendingStates[0].TransactionManager.Reference);
         Assert.Equal(metadata.CommitRecords.Keys, found.Metadata.CommitRecords.Keys);
@@ -39,32 +39,92 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
     [Fact]
     public async Task A_refused_step_changes_nothing()
     {
-        (ITransactionalStateStorage<Balance> storage, ITransactionalStateStorage<Balance> rival) = (Open(), Open());
-        await Task.WhenAll(storage.Load(), rival.Load());
-        string etag = await storage.Store(null, new(), [Step(1, 10)], 1, null);
-        await Assert.ThrowsAsync<InconsistentStateException>(() => rival.Store(null, new(), [Step(1, 11)], 1, null));
-        await Assert.ThrowsAsync<InconsistentStateException>(() => rival.Store(etag, new(), [], null, null));
+        ITransactionalStateStorage<Balance> storage = Open();
+        string? first = (await storage.Load()).ETag;
+        string etag = await storage.Store(first, new(), [Step(1, 10)], 1, null);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => storage.Store(first, new(), [Step(2, 11)], 2, null));
         await Assert.ThrowsAsync<InvalidOperationException>(() => storage.Store(etag, new(), [], 2, null));
-        TransactionalStorageLoadResponse<Balance> found = await rival.Load();
-        Assert.Equal((etag, 10), (found.ETag, found.CommittedState.Amount));
+        Assert.Equal(10, (await storage.Load()).CommittedState.Amount);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replaced_activation_can_neither_commit_nor_take_the_state_back(bool hasCommitted)
+    {
+        (ITransactionalStateStorage<Balance> paused, ITransactionalStateStorage<Balance> next) = (Open(), Open());
+        string? old = (await paused.Load()).ETag;
+        if (hasCommitted) old = await paused.Store(old, new(), [Step(1, 10)], 1, null);
+        string? etag = (await next.Load()).ETag;
+        await Assert.ThrowsAsync<InconsistentStateException>(() => paused.Store(old, new(), [Step(2, 11)], 2, null));
+        await Assert.ThrowsAsync<InconsistentStateException>(paused.Load);
+        await next.Store(etag, new(), [Step(2, 12)], 2, null);
+    }
+
+    [Fact]
+    public async Task A_load_fails_if_its_fence_fails()
+    {
+        var store = new InterceptedStore(cluster.Store) { Before = InterceptedStore.DownFrom(2) };
+        await Assert.ThrowsAsync<UnavailableException>(Open(store).Load);
+    }
+
+    [Fact]
+    public async Task A_load_returns_a_commit_that_arrived_between_its_read_and_its_fence()
+    {
+        ITransactionalStateStorage<Balance> paused = Open();
+        string? old = (await paused.Load()).ETag;
+        var store = new InterceptedStore(cluster.Store)
+        {
+            Before = call => call == 2 ? paused.Store(old, new(), [Step(1, 10)], 1, null) : Task.CompletedTask,
+        };
+        Assert.Equal(10, (await Open(store).Load()).CommittedState.Amount);
+    }
+
+    [Fact]
+    public async Task An_activation_loads_its_own_commit_after_the_answer_was_lost()
+    {
+        var store = new InterceptedStore(cluster.Store) { LostAnswer = 3, MaxValueBytes = 1 << 20 };
+        ITransactionalStateStorage<Balance> storage = Open(store);
+        string? etag = (await storage.Load()).ETag;
+        store.Before = InterceptedStore.DownFrom(4);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => storage.Store(etag, new(), [Step(1, 10)], 1, null));
+        store.Before = _ => Task.CompletedTask;
+        Assert.Equal(10, (await storage.Load()).CommittedState.Amount);
     }
 
     [Fact]
     public async Task An_unanswered_commit_is_refused_if_it_arrives_after_the_next_load()
     {
-        var store = new InterceptedStore(cluster.Store)
+        var store = new InterceptedStore(cluster.Store) { MaxValueBytes = 1 << 20 };
+        ITransactionalStateStorage<Balance> storage = Open(store);
+        string? etag = (await storage.Load()).ETag;
+        StoreTransaction? delayed = null;
+        store.BeforeCommit = commit =>
         {
-            Before = call => call == 1 ? throw new OutcomeUnknownException("delayed") : Task.CompletedTask,
+            if (Interlocked.CompareExchange(ref delayed, commit, null) is null)
+                throw new OutcomeUnknownException("late");
         };
-        var factory = ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(cluster.Services,
-            new RecordStore(store), new GrainKeys("test"),
-            cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default"));
-        ITransactionalStateStorage<Balance> storage = factory.Create<Balance>(_state);
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => storage.Store(null, new(), [Step(1, 10)], 1, null));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => storage.Store(etag, new(), [Step(1, 10)], 1, null));
         Assert.Equal(0, (await storage.Load()).CommittedSequenceId);
-        // Simulate the late arrival of the unanswered commit, by repeating it with the same ETag.
-        await Assert.ThrowsAsync<InconsistentStateException>(() =>
-            factory.Create<Balance>(_state).Store(null, new(), [Step(1, 10)], 1, null));
+        Assert.False((await delayed!.CommitAsync()).Committed);
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(3000)]
+    public async Task A_fence_keeps_the_size_of_the_row_and_the_value(int bytes)
+    {
+        var records = new RecordStore(new InterceptedStore(cluster.Store));
+        (byte[] key, byte[] value) = (ProviderKeys.Encode(NewName()), RandomBytes(bytes));
+        await records.WriteAsync(key, value, default, default);
+        StoredRecord before = (await records.ReadAsync(key, default))!;
+        StoredRecord fenced = await new StateOwner(records, _state, key, activation: null).LoadAsync(default);
+        StoredRecord after = (await records.ReadAsync(key, default))!;
+        Assert.Equal((fenced.Version, before.Head.Value.Length), (after.Version, after.Head.Value.Length));
+        Assert.NotEqual(before.Head.Value.ToArray(), after.Head.Value.ToArray());
+        Assert.Equal(value, after.Value!.Value.ToArray());
+        Assert.True((await records.ClearAsync(key, fenced.Version, delete: true, default)).Applied);
+        Assert.Empty(await cluster.ChunkKeysAsync());
     }
 
     private PendingTransactionState<Balance> Step(long sequence, int amount) => new()
@@ -78,4 +138,9 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
     private ITransactionalStateStorage<Balance> Open() =>
         ((RaftTransactionalStorageFactory)cluster.Services.GetRequiredService<ITransactionalStateStorageFactory>())
         .Create<Balance>(_state);
+
+    private ITransactionalStateStorage<Balance> Open(InterceptedStore store) =>
+        ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(cluster.Services, new RecordStore(store),
+            new GrainKeys("transactional", cluster.Services.GetCluster().ServiceId, "Default"),
+            cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default")).Create<Balance>(_state);
 }

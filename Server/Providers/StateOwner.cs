@@ -1,0 +1,51 @@
+using Orleans.Raft.Extensions;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Makes one activation the only writer of a transactional state.</summary>
+/// <remarks>
+/// Orleans cancels a transaction if the state that its manager loaded has no commit record, and writes nothing when it
+/// does so. A commit record must therefore never arrive after a load, neither from an earlier activation on a paused
+/// silo nor from a write of this activation that got no answer. So every load gives the record a new version.
+/// </remarks>
+/// <param name="activation">Is deactivated once another activation has taken the state.</param>
+internal sealed class StateOwner(RecordStore records, StateRecord state, byte[] key, IGrainContext? activation)
+{
+    // An earlier activation that still runs can write between the read and the fence.
+    private const int MaxAttempts = 20;
+
+    // Invariant: this owner's writes have the stamps from _firstStamp up to, but not including, _firstStamp + _writes.
+    private readonly long _firstStamp = Random.Shared.NextInt64(long.MaxValue / 2);
+    private long _writes;
+    private bool _hasLoaded;
+
+    /// <summary>Reads the record, and makes every write that began earlier fail.</summary>
+    /// <exception cref="InconsistentStateException">Another activation owns the state.</exception>
+    public async Task<StoredRecord> LoadAsync(CancellationToken token)
+    {
+        for (int attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            StoredRecord? read = await records.ReadAsync(key, token);
+            // A replaced activation must not take the state back. Its successor would go on cancelling the
+            // transactions that it does not know, while this one commits them.
+            if (_hasLoaded && !IsOwn(read)) break;
+            if (await records.FenceAsync(key, read, NextStamp(), token) is not { } fenced) continue;
+            _hasLoaded = true;
+            return fenced;
+        }
+        string reason = $"Another activation writes the transactional state '{state.Name}' of {state.Grain}. "
+            + "This activation stops; call the grain again.";
+        activation?.Deactivate(new DeactivationReason(DeactivationReasonCode.DuplicateActivation, reason), token);
+        throw new InconsistentStateException(reason);
+    }
+
+    /// <summary>Writes the record if it still has the expected version.</summary>
+    public Task<RecordWrite> WriteAsync(ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token) =>
+        records.WriteAsync(key, value, expected, token, NextStamp());
+
+    private long NextStamp() => _firstStamp + _writes++;
+
+    private bool IsOwn(StoredRecord? record) => record is not null
+        && unchecked((ulong)(RecordHead.StampOf(record.Head.Value.Span) - _firstStamp) < (ulong)_writes);
+}
