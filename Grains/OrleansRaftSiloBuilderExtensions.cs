@@ -46,6 +46,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SlotHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SiloNodes>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SlotHost>());
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GrainTypeCheck>();
         services.AddTransient<SlotTableStore>();
         services.AddSingleton<SiloStore>();
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);

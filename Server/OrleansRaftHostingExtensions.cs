@@ -11,13 +11,17 @@ public static class OrleansRaftHostingExtensions
     /// <summary>
     /// Adds clustering, the key-value store, default grain storage, reminders, the grain directory and health checks.
     /// With no setting the silo runs alone and keeps its data in <c>./data</c>. For several hosts, list three of them
-    /// in the setting <c>OrleansRaft:Seeds</c>.
+    /// in the setting <c>OrleansRaft:Seeds</c>. A provider that the application adds, before or after this call,
+    /// takes the place of ours.
     /// </summary>
     /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder UseOrleansRaft(this ISiloBuilder builder,
-        Action<OrleansRaftSiloOptions>? configure = null) =>
-        builder.UseOrleansRaftClustering(configure).AddOrleansRaftStore()
-            .AddOrleansRaftGrainStorageAsDefault().UseOrleansRaftReminders().AddOrleansRaftGrainDirectoryAsDefault();
+        Action<OrleansRaftSiloOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (!builder.Services.Has<IMembershipTable>()) builder.UseOrleansRaftClustering();
+        return builder.AddOrleansRaftStore(configure).AddMissingProviders();
+    }
 
     /// <summary>
     /// Keeps Orleans' membership table on the silos that <c>OrleansRaft:Seeds</c> lists. The silo gets a stable name,

@@ -14,6 +14,7 @@ namespace Orleans.Raft.Grains;
 /// longer to open. A duplicate activation opens the replica again. This fences the replica of the first activation,
 /// which then deactivates itself.
 /// </summary>
+[StoreGrain("raftpeer")]
 [Reentrant, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logger) : Grain, IRaftPeerGrain
 {

@@ -9,13 +9,16 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 internal sealed class SiloVersions(IClusterManifestProvider manifests, SiloAddresses silos)
 {
+    // An application's class may have the type "kv" instead.
+    private const string KvGrainClass = "Orleans.Raft.Grains.KvGrain";
+
     private static readonly GrainType s_kvGrain = GrainType.Create("kv");
 
     /// <summary>A silo whose manifest has not arrived yet counts as older.</summary>
     public bool HasOlderSilo() => silos.Active.Values.Any(silo =>
         !manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest)
-        || (manifest.Grains.TryGetValue(s_kvGrain, out GrainProperties? grain)
-            && !grain.Properties.ContainsKey(KnowsVersionsAttribute.Property)));
+        || (GrainTypeCheck.ClassOf(manifest, s_kvGrain) == KvGrainClass
+            && !manifest.Grains[s_kvGrain].Properties.ContainsKey(KnowsVersionsAttribute.Property)));
 }
 
 /// <summary>Marks a grain class in the manifest that Orleans shows to other silos. Silos of 0.1.0 lack the

@@ -8,6 +8,7 @@ namespace Orleans.Raft.Grains;
 /// <summary>
 /// Tells clients where groups are, and the cluster's status. The silo that receives a call answers it.
 /// </summary>
+[StoreGrain("router")]
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name)]
 internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRoutes routes, NodePlaces places)
     : Grain, IRouterGrain

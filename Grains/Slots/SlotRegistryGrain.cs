@@ -11,6 +11,7 @@ namespace Orleans.Raft.Grains;
 /// the write of only one registry, and the other registry rereads the table. Either way, a slot can be used only by the
 /// silo that opened its storage last.
 /// </summary>
+[StoreGrain("slotregistry")]
 [Reentrant, KeepAlive, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silos, ILocalSiloDetails self,
     ILogger<SlotRegistryGrain> logger) : Grain, ISlotRegistryGrain

@@ -10,6 +10,7 @@ namespace Orleans.Raft.Grains;
 /// Serves clients on their gateway's silo: the client library with <see cref="Execute"/>, and applications with the
 /// other calls.
 /// </summary>
+[StoreGrain("kv")]
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name), KnowsVersions]
 internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store)
     : Grain, IKvGrain

@@ -15,7 +15,8 @@ internal interface IWatchGrain : IGrainWithStringKey
     Task<KvChangePage> GetChanges(KvWatch watch);
 }
 
-[GrainType("raftwatch"), Reentrant, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
+[StoreGrain("raftwatch")]
+[Reentrant, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class WatchGrain(SiloStore store) : Grain, IWatchGrain
 {
     // An open watch outlives the call, so it must not run on this activation's scheduler.

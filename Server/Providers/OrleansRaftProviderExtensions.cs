@@ -8,6 +8,7 @@ using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using Orleans.Runtime.Hosting;
+using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Hosting;
@@ -61,8 +62,14 @@ public static class OrleansRaftProviderExtensions
     public static ISiloBuilder AddOrleansRaftGrainDirectory(this ISiloBuilder builder, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        ProviderServices.RequireStore(builder).AddHostedService<DirectorySweeper>()
-            .AddSingleton(Create).AddGrainDirectory(name, (services, _) => Create(services));
+        ProviderServices.RequireStore(builder).AddHostedService<DirectorySweeper>().AddSingleton(Create);
+        int start = builder.Services.Count;
+        builder.Services.AddGrainDirectory(name, (services, _) => Create(services));
+        // Orleans has added a service that starts whichever directory has this name. Ours needs no start, and one that
+        // the application adds later under the same name would be started twice.
+        foreach (ServiceDescriptor starter in builder.Services.Skip(start)
+            .Where(service => service.ServiceType == typeof(ILifecycleParticipant<ISiloLifecycle>)).ToArray())
+            builder.Services.Remove(starter);
         return builder;
 
         RaftGrainDirectory Create(IServiceProvider services) => new(new(services.GetStore),
@@ -115,5 +122,17 @@ public static class OrleansRaftProviderExtensions
     {
         ProviderServices.RequireStore(builder).AddOrleansRaftDistributedLocks(configure);
         return builder;
+    }
+
+    /// <summary>Adds the default grain storage, reminders and directory, each only if the silo has none yet. One that
+    /// is added later replaces ours, because the last registration of a service counts.</summary>
+    internal static ISiloBuilder AddMissingProviders(this ISiloBuilder builder)
+    {
+        IServiceCollection services = ProviderServices.RequireStore(builder);
+        if (!services.Has<IGrainStorage>(DefaultStorage)) builder.AddOrleansRaftGrainStorageAsDefault();
+        if (!services.Has<IReminderTable>()) builder.UseOrleansRaftReminders();
+        if (!services.Has<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY))
+            builder.AddOrleansRaftGrainDirectoryAsDefault();
+        return builder.AddReminders();
     }
 }
