@@ -31,6 +31,9 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             Assert.Equal("MIT", metadata["license"].Single().Value);
             Assert.Equal(PackageFeed.RepositoryUrl, metadata["repository"].Single().Attribute("url")?.Value);
             using ZipArchive package = ZipFile.OpenRead(file);
+            using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
+            // The tool's platform-specific packages add the platform to its name.
+            Assert.StartsWith(readme.ReadLine()!, $"# {metadata["id"].Single().Value}", StringComparison.Ordinal);
             // The tool's main package has no code if there are platform-specific packages.
             if (package.Entries.All(entry => Path.GetExtension(entry.Name) != ".dll")) return;
             using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(file, "snupkg"));
