@@ -6,7 +6,8 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>A key, a tab and a value in each line, and a third column with the family if it is not the default
 /// one.</summary>
-internal sealed class TsvFormat : ITransferFormat
+/// <param name="isNamedCsv">Whether the file's name would make an import take a row for a header.</param>
+internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
 {
     private static ReadOnlySpan<byte> ByteOrderMark => "\uFEFF"u8;
 
@@ -18,6 +19,11 @@ internal sealed class TsvFormat : ITransferFormat
             // At the start of a file, these bytes would be read as the file's byte-order mark.
             output.Write(@"\xef\xbb\xbf"u8);
             key = key[ByteOrderMark.Length..];
+        }
+        else if (isNamedCsv && LooksLikeHeader(row))
+        {
+            output.Write(Encoding.ASCII.GetBytes($@"\x{key[0]:x2}"));
+            key = key[1..];
         }
         ByteText.Append(output, key);
         output.Write("\t"u8);
@@ -56,6 +62,9 @@ internal sealed class TsvFormat : ITransferFormat
         return new TransferRow(family, Unescape(line[..tab], bytes.AsMemory(0, tab), "key"),
             Unescape(value, bytes.AsMemory(tab), "value"));
     }
+
+    private static bool LooksLikeHeader(in TransferRow row) =>
+        CsvHeader.NamesKeyAndValue([Encoding.UTF8.GetString(row.Key.Span), Encoding.UTF8.GetString(row.Value.Span)]);
 
     private static ReadOnlyMemory<byte> Unescape(ReadOnlySpan<byte> text, Memory<byte> bytes, string what) =>
         ByteText.TryUnescape(text, bytes.Span, out int length, out int errorOffset, out string? problem)

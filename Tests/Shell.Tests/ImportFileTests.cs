@@ -36,6 +36,12 @@ public sealed class ImportFileTests : ShellTests
         { "utf-8", "rows.tsv", Tsv.Replace("\n", "\t\n") },
         { "utf-8", "rows.csv", "sep=;\r\nkey;value\r\nAD;Andorra\r\nAT;Österreich\r\nES;España\r\n" },
         { "utf-8", "rows.csv", "key,value\rAD,Andorra\rAT,Österreich\rES,España\r" },
+        { "utf-16", "rows.csv", "key\tvalue\r\n" + Tsv },
+        { "utf-8", "rows.csv", "Countries\t\n\t\n\"Key\"\t\"Value\"\n" + Tsv },
+        { "utf-8", "rows.csv", Tsv },
+        { "utf-8", "rows.txt", "Countries\nkey\tvalue\n" + Tsv },
+        { "utf-8", "rows.csv", "[3] \"Countries\nas of,May\n,\nkey,value\n" + Tsv.Replace('\t', ',') },
+        { "utf-8", "rows.csv", "sep=|\nCountries|\nkey|value\n" + Tsv.Replace('\t', '|') },
         { "utf-8", "rows.json", Json },
         { "utf-16", "rows.ndjson", Json },
         { "utf-8", "rows.txt", Json.Trim('[', ']', '\n').Replace("},", "}") },
@@ -81,7 +87,8 @@ public sealed class ImportFileTests : ShellTests
         { "rows.tsv", [.. "a\t"u8, 0x82, (byte)'\n'], "--encoding shift_jis", "no text in shift_jis" },
         { "rows.xlsx", [.. "PK\x03\x04"u8, 0, 0, 0xFF], "", "line 1: the file is not text: it is a zip archive" },
         { "rows.gz", [0x1F, 0x8B, 8, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9], "", "line 1: " },
-        { "rows.csv", [.. "Countries\nkey,value\na,b\n"u8], "", "line 1: the first line must name the columns" },
+        { "rows.csv", [.. "Countries\nname,code\na,b\n"u8], "", "line 1: the first line must name the columns" },
+        { "rows.csv", [.. "Countries\n\nkey,value\na,b,c\n"u8], "", "line 4: more columns" },
         { "rows.csv", [.. "key,value,note\na,b,c\n"u8], "", "line 1: unknown column 'note'" },
         { "rows.csv", [.. "key,value\na,b\n\"c\",\"d\ne,f\n"u8], "", "line 3: a quote is not closed" },
         { "rows.csv", [.. "key,value\na,b,c\n"u8], "", "line 2: more columns than the first line names" },
@@ -160,6 +167,16 @@ public sealed class ImportFileTests : ShellTests
         await ExpectAsync(["get Key", "get AD"], "Value", "\"Andorra\"");
         await RunAsync($"import {PathOf("rows.tsv")} --format csv");
         await ExpectAsync(["get AD"], "Andorra");
+    }
+
+    [Fact]
+    public async Task An_export_named_csv_keeps_a_row_that_looks_like_a_header()
+    {
+        await RunAsync("put a ''\nput key value\nput z 1");
+        await RunAsync($"export {PathOf("rows.csv")}");
+        await RunAsync("del a\ndel key\ndel z");
+        await RunAsync($"import {PathOf("rows.csv")}");
+        await ExpectAsync(["scan '' ''"], "a\t", "key\tvalue", "z\t1", "(3 rows)");
     }
 
     [Fact]

@@ -78,6 +78,31 @@ public sealed class WriteWindowTests
         await next;
     }
 
+    [Fact]
+    public async Task A_put_is_repeated_while_the_cluster_recovers_and_the_last_put_of_a_key_still_wins()
+    {
+        Queue<Exception> failures = new([new OutcomeUnknownException("no answer"), new UnavailableException("no leader")]);
+        _cluster.BeforePut = _ => failures.TryDequeue(out Exception? next) ? Task.FromException(next) : Task.CompletedTask;
+        await _window.AddAsync(1, Row("k", "1"));
+        await _window.AddAsync(2, Row("k", "2"));
+        await _window.DrainAsync();
+        Assert.Equal((2, null), (_window.Acknowledged, _window.Failure));
+        Assert.Equal("2"u8.ToArray(), (await _cluster.GetAsync("k"u8.ToArray()))!.Value.ToArray());
+    }
+
+    [Theory]
+    [InlineData(true, WriteWindow.MaxAttempts)]
+    [InlineData(false, 1)]
+    public async Task Only_a_failure_that_may_pass_is_tried_again_and_not_for_ever(bool isUnknown, int attempts)
+    {
+        Exception first = isUnknown ? new OutcomeUnknownException("no answer") : new DiskFullException("full");
+        int count = 0;
+        _cluster.BeforePut = _ => Task.FromException(++count == 1 ? first : new UnavailableException("no leader"));
+        await _window.AddAsync(1, Row("k", "1"));
+        await _window.DrainAsync();
+        Assert.Equal((attempts, first), (count, _window.Failure!.Value.Exception));
+    }
+
     private static TransferRow Row(string key, string value, ColumnFamily family = ColumnFamily.Default) =>
         new(family, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
 }

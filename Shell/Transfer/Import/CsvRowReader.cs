@@ -10,47 +10,29 @@ namespace Orleans.Raft.Shell;
 /// needed.</summary>
 internal sealed class CsvRowReader : IRowReader
 {
-    private const string Delimiters = ",;\t";
-
-    /// <summary>The prefix of Excel's optional line that declares the separator, as in <c>sep=;</c>.</summary>
-    private const string SeparatorLine = "sep=";
-
+    private readonly StreamReader _text;
     private readonly CsvParser _parser;
+    private readonly int _linesAbove;
     private string[]? _columns;
     private long _firstLine = 1; // The first line of the row that is being read.
 
-    /// <param name="header">The first line. It shows what separates the columns, and whether there are blanks beside
-    /// the separators.</param>
-    public CsvRowReader(Stream text, ReadOnlySpan<byte> header)
+    /// <param name="header">Null if none was found. The first read then fails.</param>
+    public CsvRowReader(Stream text, CsvHeader? header)
     {
-        char delimiter = DelimiterOf(header) ?? ',';
-        bool hasBlanks = header.IndexOf([(byte)delimiter, (byte)' ']) >= 0;
+        _linesAbove = header?.LinesAbove ?? 0;
         var configuration = new CsvConfiguration(CultureInfo.InvariantCulture)
         {
-            Delimiter = delimiter.ToString(),
-            TrimOptions = hasBlanks ? TrimOptions.Trim : TrimOptions.None,
+            Delimiter = (header?.Delimiter ?? ',').ToString(),
+            TrimOptions = header is { HasBlanks: true } ? TrimOptions.Trim : TrimOptions.None,
             MaxFieldSize = TransferFormats.LineMaxBytes,
             BadDataFound = _ => throw new BadLineException(
                 "a quote is not closed, or text is outside quotes; write \"a \"\"b\"\" c\" for: a \"b\" c", _firstLine),
         };
-        _parser = new CsvParser(new StreamReader(text, Encoding.UTF8), configuration);
+        _text = new StreamReader(text, Encoding.UTF8);
+        _parser = new CsvParser(_text, configuration);
     }
 
-    public long LineNumber => _parser.RawRow;
-
-    /// <summary>The character that separates the columns of a header line; null if the line is not a header.</summary>
-    public static char? DelimiterOf(ReadOnlySpan<byte> line)
-    {
-        string text = Encoding.UTF8.GetString(line).TrimEnd('\r');
-        if (text.Length == SeparatorLine.Length + 1 && text.StartsWith(SeparatorLine, StringComparison.Ordinal))
-            return text[^1];
-        foreach (char delimiter in Delimiters)
-        {
-            string[] names = [.. text.Split(delimiter).Select(name => NameOf(name.Trim().Trim('"')))];
-            if (names.Contains("key") && names.Contains("value")) return delimiter;
-        }
-        return null;
-    }
+    public long LineNumber => _linesAbove + _parser.RawRow;
 
     public async ValueTask<TransferRow?> ReadAsync(CancellationToken cancellationToken)
     {
@@ -80,20 +62,21 @@ internal sealed class CsvRowReader : IRowReader
     private static bool IsBlank(string[] fields) =>
         fields.All(field => field.Length == 0) || (fields is [var only] && string.IsNullOrWhiteSpace(only));
 
-    private static string NameOf(string column) => column.Trim().ToLowerInvariant();
-
     private async ValueTask<string[]?> ReadFieldsAsync()
     {
-        _firstLine = _parser.RawRow + 1;
+        _firstLine = LineNumber + 1;
         return await _parser.ReadAsync() ? _parser.Record : null;
     }
 
     private async Task<string[]> ReadHeaderAsync()
     {
+        // A title need not follow the rules for quotes, so the parser must not see it.
+        char[] letter = new char[1];
+        for (int skipped = 0; skipped < _linesAbove && await _text.ReadAsync(letter) > 0;)
+            if (letter[0] == '\n') skipped++;
         string[] fields = await ReadFieldsAsync() ?? [];
-        if (fields is [SeparatorLine, ..]) fields = await ReadFieldsAsync() ?? [];
         int count = Array.FindLastIndex(fields, field => field.Length > 0) + 1;
-        string[] names = [.. fields.Take(count).Select(NameOf)];
+        string[] names = [.. fields.Take(count).Select(CsvHeader.NameOf)];
         if (!names.Contains("key") || !names.Contains("value"))
             throw new BadLineException("the first line must name the columns, as in key,value or key;value");
         foreach (string name in names)

@@ -15,10 +15,11 @@ internal static class ImportFormats
 {
     public const string Help = """
         csv: as spreadsheets save it, with a first line that names the columns: key,value or key;value, and cf if
-        wanted. Text counts as it is, without escapes.
+        wanted. Title lines above it are skipped. Text counts as it is, without escapes.
         json: an array of such objects, or objects alone, in lines as you like.
         Without --format: .ndjson and .jsonl are ndjson; else the first line decides: with a tab it is tsv, with [ or {
-        json, with the columns' names csv. Blank lines are skipped; columns and names not listed here are refused.
+        json, with the columns' names csv. A file named .csv that names the columns is csv, with tabs too.
+        Blank lines are skipped; columns and names not listed here are refused.
         Text is UTF-8, or what its byte-order mark says; --encoding names another encoding, such as windows-1252 or
         utf-16le, and --encoding bytes takes any bytes of a tsv file as they are. Files of gzip are unpacked.
         The whole file is checked before its first row is written: one with a bad line changes nothing.
@@ -46,10 +47,13 @@ internal static class ImportFormats
         ReadOnlySpan<byte> text = source.Head.Span.TrimStart(" \r\n"u8);
         if (TransferFormats.IsNamedNdjson(path)) return text.StartsWith("["u8) ? ImportFormat.Json : ImportFormat.Ndjson;
         ReadOnlySpan<byte> line = FirstLine(text);
-        if (line.IsEmpty || line.Contains((byte)'\t')) return ImportFormat.Tsv;
         string extension = Path.GetExtension(path).ToUpperInvariant();
+        CsvHeader? header = CsvHeader.Find(source.Head.Span);
+        bool hasTab = line.Contains((byte)'\t');
+        if (extension == ".CSV" && header is not null && (!hasTab || header.Delimiter == '\t')) return ImportFormat.Csv;
+        if (line.IsEmpty || hasTab) return ImportFormat.Tsv;
         if (line.StartsWith("["u8) || line.StartsWith("{"u8) || extension == ".JSON") return ImportFormat.Json;
-        return CsvRowReader.DelimiterOf(line) is not null || extension == ".CSV" ? ImportFormat.Csv : ImportFormat.Tsv;
+        return header is not null || extension == ".CSV" ? ImportFormat.Csv : ImportFormat.Tsv;
     }
 
     public static IRowReader Open(ImportFormat format, ImportSource source)
@@ -60,7 +64,7 @@ internal static class ImportFormats
             ImportFormat.Tsv => new LineRowReader(text, new TsvFormat()),
             ImportFormat.Ndjson => new LineRowReader(text, new NdjsonFormat()),
             ImportFormat.Json => new JsonRowReader(text),
-            ImportFormat.Csv => new CsvRowReader(text, FirstLine(source.Head.Span.TrimStart(" \r\n"u8))),
+            ImportFormat.Csv => new CsvRowReader(text, CsvHeader.Find(source.Head.Span)),
             _ => throw new ArgumentOutOfRangeException(nameof(format), format, "no such format"),
         };
     }

@@ -34,6 +34,9 @@ internal sealed class Importer(
                 throw new ShellException("BadOption", $"--encoding {encoding.Name} is for tsv files, and '{path}' is read as "
                     + $"{found.ToString().ToLowerInvariant()}; name the encoding of its text, or the format by --format");
             long rows = await CheckAsync(source, found, progress, cancellationToken);
+            if (found == ImportFormat.Csv && CsvHeader.Find(source.Head.Span) is { Titles: > 0 } header)
+                await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
+                    + "above it is skipped.");
             return await WriteAsync(source, found, rows, progress, cancellationToken);
         }
     }
@@ -80,7 +83,7 @@ internal sealed class Importer(
         CancellationToken cancellationToken)
     {
         using IRowReader reader = ImportFormats.Open(found, source);
-        var window = new WriteWindow(store, cancellationToken);
+        var window = new WriteWindow(store, cancellationToken) { Log = log };
         (long Line, Exception Exception)? unread = null;
         for (long row = 1; row <= rows && window.Failure is null; row++)
         {

@@ -4,16 +4,23 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>
 /// Sends many puts at the same time, up to a limit. Two puts of one key are never under way together, so the put that
-/// was added last decides the value.
+/// was added last decides the value. A put that the cluster does not answer in time is sent again.
 /// </summary>
 internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancellationToken)
 {
+    /// <summary>Each attempt lasts until the client's deadline, so by default a put is tried for two minutes.</summary>
+    public const int MaxAttempts = 24;
+
     private const int MaxWrites = 1024;
     private const long MaxBytes = 16 * 1024 * 1024;
 
     private readonly Queue<Pending> _pending = new();
     private readonly HashSet<TransferRow> _keys = new(new SameKey());
     private long _pendingBytes;
+    private bool _hasWarned;
+
+    /// <summary>Gets a warning when the first put is sent again.</summary>
+    public TextWriter Log { get; init; } = TextWriter.Null;
 
     public long Acknowledged { get; private set; }
 
@@ -54,12 +61,41 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
         _pendingBytes -= oldest.Bytes;
         try
         {
-            await oldest.Write;
+            if (!oldest.Write.IsCompletedSuccessfully) await FinishAsync(oldest.Row, oldest.Write);
             Acknowledged++;
         }
         catch (Exception exception)
         {
             Failure ??= (oldest.Number, exception);
+        }
+    }
+
+    /// <summary>
+    /// Waits for a put, and repeats it while the cluster recovers. A late copy of an earlier attempt cannot overwrite a
+    /// later put, because the client's session refuses it.
+    /// </summary>
+    private async Task FinishAsync(TransferRow row, Task write)
+    {
+        OutcomeUnknownException? unknown = null;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await write;
+                return;
+            }
+            catch (KeyValueException failure)
+            {
+                unknown ??= failure as OutcomeUnknownException;
+                // A full disk does not pass by itself, and a cluster that has taken no row yet is not recovering.
+                bool mayPass = failure is OutcomeUnknownException
+                    || (failure.Code == "Unavailable" && (Acknowledged > 0 || unknown is not null));
+                if (!mayPass) throw;
+                if (attempt == MaxAttempts || Failure is not null) throw unknown ?? failure;
+                if (!_hasWarned) await Log.WriteLineAsync($"Warning: {failure.Message} The import keeps trying.");
+                _hasWarned = true;
+            }
+            write = store.PutAsync(row.Key, row.Value, row.Family, cancellationToken);
         }
     }
 

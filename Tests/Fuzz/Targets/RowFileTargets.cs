@@ -39,14 +39,14 @@ internal abstract class RowFileTarget : FuzzTarget
     // Allows for the readers' buffers, and a string for each column and message.
     public override long AllocationBound(int inputLength) => 600_000 + (400L * inputLength);
 
-    protected abstract IRowReader Open(Stream text);
+    protected abstract IRowReader Open(Stream text, byte[] head);
 
     protected abstract byte[] Write(List<TransferRow> rows);
 
     private List<TransferRow> RowsOf(byte[] input)
     {
         using IRowReader reader = Open(new TextStream(new MemoryStream(input), endsLinesWithCr: false,
-            (value, place) => string.Create(CultureInfo.InvariantCulture, $"{value} at {place}")));
+            (value, place) => string.Create(CultureInfo.InvariantCulture, $"{value} at {place}")), input);
         var rows = new List<TransferRow>();
         // The stream is in memory, so this never blocks.
         while (reader.ReadAsync(default).AsTask().GetAwaiter().GetResult() is { } row) rows.Add(row);
@@ -61,7 +61,8 @@ internal sealed class CsvFileTarget : RowFileTarget
 
     public override byte[] Generate(FuzzRandom random)
     {
-        var file = new StringBuilder(random.Of("key,value\n", "Value,\"key\"\r\n", "key,value,cf\r", "cf,key,value,,\n"));
+        var file = new StringBuilder(random.Of("key,value\n", "Value,\"key\"\r\n", "key,value,cf\r", "cf,key,value,,\n",
+            "A \"title\n,\nkey,value\n", "sep=,\nkey,value\n"));
         for (int left = random.Below(5); left > 0; left--)
         {
             file.AppendJoin(',', Enumerable.Range(0, random.Of(2, 2, 3)).Select(_ => random.Of("a", "", "lock", "\"b,c\"",
@@ -70,7 +71,7 @@ internal sealed class CsvFileTarget : RowFileTarget
         return Encoding.UTF8.GetBytes(file.ToString());
     }
 
-    protected override IRowReader Open(Stream text) => new CsvRowReader(text, "key,value"u8);
+    protected override IRowReader Open(Stream text, byte[] head) => new CsvRowReader(text, CsvHeader.Find(head));
 
     protected override byte[] Write(List<TransferRow> rows) => Encoding.UTF8.GetBytes("key,value,cf\n"
         + string.Concat(rows.Select(row => $"{Quoted(row.Key)},{Quoted(row.Value)},{Families.Name(row.Family)}\n")));
@@ -96,7 +97,7 @@ internal sealed class JsonFileTarget : RowFileTarget
         return Encoding.UTF8.GetBytes(file.Append(random.Of("]", "]\n", "]\r\n ", "")).ToString());
     }
 
-    protected override IRowReader Open(Stream text) => new JsonRowReader(text);
+    protected override IRowReader Open(Stream text, byte[] head) => new JsonRowReader(text);
 
     protected override byte[] Write(List<TransferRow> rows)
     {

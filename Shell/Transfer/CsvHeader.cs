@@ -1,0 +1,49 @@
+using System.Text;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The line of a spreadsheet's file that names the columns.</summary>
+/// <param name="LinesAbove">How many lines come before it: titles, blank lines, and Excel's <c>sep=;</c>.</param>
+/// <param name="Titles">How many of those lines hold text that is skipped.</param>
+/// <param name="HasBlanks">Whether there are blanks beside the separators.</param>
+internal sealed record CsvHeader(char Delimiter, int LinesAbove, int Titles, bool HasBlanks)
+{
+    private const string Delimiters = ",;\t";
+    private const int MaxTitles = 20;
+
+    /// <summary>The prefix of Excel's optional line that declares the separator.</summary>
+    private const string SeparatorLine = "sep=";
+
+    /// <summary>Looks for the header at the beginning of a text; null if there is none.</summary>
+    public static CsvHeader? Find(ReadOnlySpan<byte> head)
+    {
+        string delimiters = Delimiters;
+        int above = 0, titles = 0;
+        bool hasTabRow = false;
+        foreach (Range range in head.Split((byte)'\n'))
+        {
+            string line = Encoding.UTF8.GetString(head[range]).TrimEnd('\r');
+            foreach (char delimiter in delimiters)
+            {
+                if (!NamesKeyAndValue(line.Split(delimiter))) continue;
+                // Below a row of a tsv file, the words key and value are data.
+                return hasTabRow ? null
+                    : new CsvHeader(delimiter, above, titles, line.Contains($"{delimiter} ", StringComparison.Ordinal));
+            }
+            if (line.Length == SeparatorLine.Length + 1 && line.StartsWith(SeparatorLine, StringComparison.Ordinal))
+                delimiters = line[^1..];
+            else if (line.AsSpan().ContainsAnyExcept($" {delimiters}") && ++titles > MaxTitles) return null;
+            hasTabRow |= line.Split('\t', StringSplitOptions.RemoveEmptyEntries).Length > 1;
+            above++;
+        }
+        return null;
+    }
+
+    public static string NameOf(string column) => column.Trim().ToLowerInvariant();
+
+    public static bool NamesKeyAndValue(string[] cells)
+    {
+        string[] names = [.. cells.Select(cell => NameOf(cell.Trim().Trim('"')))];
+        return names.Contains("key") && names.Contains("value");
+    }
+}
