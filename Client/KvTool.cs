@@ -35,7 +35,7 @@ internal static class KvTool
             security = host.Services.GetRequiredService<ClientSecurity>();
             Task starting = host.StartAsync(cancellationToken);
             if (!await EndsWithinAsync(starting, request.ConnectWithinSeconds))
-                return await GiveUpAsync(request, security.Problem);
+                return await RefuseOtherClusterAsync(request, security) ?? await GiveUpAsync(request, security.Problem);
             await starting;
         }
         catch (SecuritySettingException failure)
@@ -49,10 +49,11 @@ internal static class KvTool
             return BadStart;
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException or IOException or NpgsqlException
-            or ArgumentException)
+            or ArgumentException || security?.OtherCluster is not null)
         {
+            if (await RefuseOtherClusterAsync(request, security) is { } refused) return refused;
             string advice = request.Database is null ? "Start one, or name its gateway with --gateways."
-                : "Start one, and check that --database is the one the silos use.";
+                : "Start one, and check that --database and --cluster-id are those that the silos use.";
             await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} can be reached "
                 + $"{WaysOf(request)} ({security?.Problem ?? failure.Message}). {advice}");
             return BadStart;
@@ -86,6 +87,15 @@ internal static class KvTool
             + "to a tunnel on a loopback address with the same port number.";
         await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} has answered "
             + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). {advice}");
+        return BadStart;
+    }
+
+    /// <summary>Reports that the silos have another cluster id, and returns the exit code; null if none has.</summary>
+    private static async Task<int?> RefuseOtherClusterAsync(KvRequest request, ClientSecurity? security)
+    {
+        if (security?.OtherCluster is not { } found) return null;
+        await Console.Error.WriteLineAsync($"ERR Start: the silo {WaysOf(request)} belongs to cluster '{found}', not to "
+            + $"'{request.ClusterId}'. If that is the cluster you mean, add --cluster-id {found}.");
         return BadStart;
     }
 
@@ -124,7 +134,8 @@ internal static class KvTool
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {
             await Task.Delay(ConnectRetry, cancellationToken);
-            return security.Refusal is null && TimeProvider.System.GetElapsedTime(_start) < RetryLimit;
+            return (security.Refusal ?? security.OtherCluster) is null
+                && TimeProvider.System.GetElapsedTime(_start) < RetryLimit;
         }
     }
 }

@@ -16,6 +16,7 @@ internal sealed class ClientSecurity : IDisposable
     private readonly ReloadTimer? _timer;
     private volatile string? _problem;
     private volatile string? _refusal;
+    private volatile string? _otherCluster;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
     public ClientSecurity(IOptions<OrleansRaftClientSecurityOptions> options, ILoggerFactory loggers)
@@ -46,6 +47,9 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>The last TLS or token failure that a retry cannot fix; null if there was none.</summary>
     public string? Refusal => _refusal;
 
+    /// <summary>The cluster id of the last gateway that belonged to another cluster; null if none did.</summary>
+    public string? OtherCluster => _otherCluster;
+
     public void Protect(IConnectionBuilder builder)
     {
         if (Tls is { } tls)
@@ -65,6 +69,11 @@ internal sealed class ClientSecurity : IDisposable
         {
             if (_tokens.Value is [string token, ..]) await SendTokenAsync(connection, transport, token);
             await next(connection);
+        }
+        catch (InvalidOperationException failure) when (ForeignCluster.IdIn(failure) is { } id)
+        {
+            _otherCluster = id;
+            throw;
         }
         // In TLS 1.3 the client's handshake ends before the server has checked the client's certificate.
         catch (Exception failure) when (Tls is not null && !input.HasPassed

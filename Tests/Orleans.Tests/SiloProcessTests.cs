@@ -110,6 +110,10 @@ public sealed class SiloProcessTests : IDisposable
         Assert.Equal((2, ""), (exitCode, output));
         Assert.Matches($"^ERR Start: .* at {other.Entrance} within 2 s .* the same port number", OneLine(errors));
 
+        (exitCode, _, errors) = await KvAsync("--cluster-id", "shop", "--connect-within", "3600", "get", "a");
+        Assert.Equal(2, exitCode);
+        Assert.Matches("belongs to cluster 'orleans-raft', not to 'shop'.* --cluster-id orleans-raft", OneLine(errors));
+
         // Other systems may have only one loopback address.
         if (!OperatingSystem.IsLinux()) return;
         await using var same = new ForwardedPort($"127.0.0.2:{_gatewayPort}", _gatewayPort);
