@@ -37,8 +37,23 @@ public sealed partial class EmbeddedCluster
         FormationRecord formation = _formation = _nodes.Values.First().Formation;
         _routes = new RouteTable(new RangeMap(formation.Groups), formation.Limits);
         _client = CreateClient();
+        if (roster.Formation is null) await WaitForVersionsAsync();
         if (!_lost.IsEmpty) LostNodesChecked = CheckLostNodesAsync();
         if (roster.Formation is not null && _options.AskedNodes is not null) await GrowAsync();
+    }
+
+    /// <summary>
+    /// Waits until a new cluster knows its nodes' versions. Transactions and watches need them, and on a slow machine
+    /// the first call would spend its whole deadline on the wait.
+    /// </summary>
+    private async Task WaitForVersionsAsync()
+    {
+        long start = TimeProvider.System.GetTimestamp();
+        while ((await GetRoutesAsync())!.Ranges.Level < 0 && TimeProvider.System.GetElapsedTime(start) < FormationTimeout)
+        {
+            foreach (StoreNode node in _nodes.Values) node.ReportSoon();
+            await Task.Delay(VersionCheckPeriod);
+        }
     }
 
     private async Task RunAllAsync(StoreRoster roster)

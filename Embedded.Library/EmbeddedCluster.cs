@@ -14,6 +14,7 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan VersionCheckPeriod = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(30);
 
     // How many replicas a node opens at a time. Each may read a snapshot into memory.
