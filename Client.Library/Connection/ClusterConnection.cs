@@ -105,7 +105,7 @@ internal sealed class ClusterConnection : IStoreConnection
         ? new StoreRoutes(new RangeMap([.. message.Groups.Select(group => GroupDescriptor.Decode(group))])
         {
             Level = message.Level,
-        }, StoreLimits.Decode(limits))
+        }, StoreLimits.Decode(limits)) { Cluster = message.Cluster }
         : null;
 }
 

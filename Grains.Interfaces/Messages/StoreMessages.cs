@@ -38,6 +38,10 @@ public sealed record RoutesMessage(
     /// <summary>The cluster's feature level (<c>RangeMap.Level</c>); 0 from older silos that lack this field.</summary>
     [Id(3)]
     public int Level { get; init; }
+
+    /// <summary>The id that the cluster got when it formed; empty from older silos that lack this field.</summary>
+    [Id(4)]
+    public Guid Cluster { get; init; }
 }
 
 /// <summary>The cluster as its nodes see it.</summary>

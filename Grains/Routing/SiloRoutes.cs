@@ -64,6 +64,7 @@ internal sealed class SiloRoutes(SiloNodes nodes)
                     new RoutesMessage(groups, known.Formation.Limits.Encode(), Guid.NewGuid())
                     {
                         Level = known.Ranges.Level,
+                        Cluster = known.Formation.Cluster.Value,
                     });
             }
             return encoded.Message;

@@ -7,6 +7,9 @@ public sealed partial class KvClient
 {
     private WatchSender? _watchSender;
 
+    /// <summary>How often a new cluster has taken the place of the one that this client knew.</summary>
+    internal int ClustersReplaced { get => Volatile.Read(ref field); private set; }
+
     internal bool IsDisposed => _disposed;
 
     /// <inheritdoc/>

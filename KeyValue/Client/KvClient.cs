@@ -282,7 +282,16 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private StoreRoutes Adopt(StoreRoutes fresh)
     {
         lock (_lock)
-            return _routes = _routes is { } known ? fresh with { Ranges = known.Ranges.With(fresh.Ranges) } : fresh;
+        {
+            if (_routes is not { } known) return _routes = fresh;
+            if (fresh.Cluster == Guid.Empty) fresh = fresh with { Cluster = known.Cluster };
+            if (known.Cluster == Guid.Empty || known.Cluster == fresh.Cluster)
+                return _routes = fresh with { Ranges = known.Ranges.With(fresh.Ranges) };
+            // A new cluster has taken the place of the known one, as for a restore. Its groups are unrelated.
+            _routes = fresh;
+            ClustersReplaced++;
+            return fresh;
+        }
     }
 
     private Task<StoreRoutes?> GetRoutesAsync(TimeSpan deadline) =>

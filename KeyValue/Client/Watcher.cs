@@ -20,9 +20,16 @@ internal sealed class Watcher(KvClient client, WatchSender sender, KeyRange rang
     public async IAsyncEnumerable<Change> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         bool begins = from is null;
+        int clustersReplaced = client.ClustersReplaced;
         while (true)
         {
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
+            // The versions of one cluster mean nothing in another.
+            if (clustersReplaced != client.ClustersReplaced)
+            {
+                (clustersReplaced, begins) = (client.ClustersReplaced, true);
+                _positions.Restart();
+            }
             if (begins && _positions.AreKnown)
             {
                 begins = false;

@@ -12,6 +12,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     private readonly CommandBatchWriter _writer = new();
     private SessionId? _session;
     private ulong _lastSequence;
+    private int _clustersReplaced;
 
     // The lowest key that this group is known to have owned. A split never takes away a group's lowest key. So if
     // another group now owns this key, this group has been merged away.
@@ -20,6 +21,8 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
 
     protected override async Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch)
     {
+        // A new cluster may give the number of the old session to another client.
+        if (_clustersReplaced != Client.ClustersReplaced) (_session, _clustersReplaced) = (null, Client.ClustersReplaced);
         NoteStart();
         PendingOperation[] sent = _session is { } session ? Number(batch, session) : Numbered(batch);
         if (sent.Length == 0) return await OpenSessionAsync(batch);

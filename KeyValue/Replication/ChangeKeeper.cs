@@ -82,6 +82,10 @@ internal sealed class ChangeKeeper
             _sinceMark += _entry.All.Count;
             if (_sinceMark > MostUnasked) (_ring, _isMarked) = (null, false);
         }
+        // A watcher of the cluster that was backed up may know keys that the backup lacks. Its version is below the
+        // restore's floor, so forgetting the changes up to here makes it start again.
+        if (_entry.BeginsRestore && _ring is not null)
+            _ring = new ChangeRing(_replica.State.LastVersion) { WasWatched = _ring.WasWatched };
         if (effects.MergeStep == OperationKind.TakeOver && _replica.State.TakenOver is { } taken)
         {
             // After the merge, the source group's watchers ask this group.
@@ -111,17 +115,22 @@ internal sealed class ChangeKeeper
         WakeIfCutOff();
         if (!IsKept()) _replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
         // A new watch waits for a ReadIndex round. Otherwise a deposed leader could start it at an outdated version.
-        else if (watch.After is null) _replica.ReadLater(request);
+        // A watcher that is ahead waits too: the round shows whether this leader is behind, or the version is foreign.
+        else if (watch.After is null || watch.After > _replica.State.LastVersion) _replica.ReadLater(request);
         else if (AnswerOf(watch) is { } reply) Answer(request, reply);
         else _waiting.Add(new Waiting(request, UpToDate(watch), _replica.Now));
     }
 
-    /// <summary>Answers a new watch with the version at which it starts. Called after the ReadIndex round.</summary>
+    /// <summary>
+    /// Answers a new watch with the version at which it starts, or a watcher that was ahead of this replica. Called after
+    /// the ReadIndex round.
+    /// </summary>
     public void Begin(RequestInput request)
     {
         WatchRequest.TryDecode(request.Request.Batch.Span, out WatchRequest? watch);
-        Answer(request, AnswerOf(watch! with { After = _replica.State.LastVersion })
-            ?? new WatchReply(_replica.State.LastVersion, []));
+        long last = _replica.State.LastVersion, after = watch!.After ?? last;
+        // A version that the group has never reached stems from another cluster.
+        Answer(request, AnswerOf(watch with { After = after }) ?? new WatchReply(after > last ? null : last, []));
     }
 
     /// <summary>At the end of a turn: answers the requests whose keys have changed.</summary>

@@ -22,4 +22,8 @@ public interface IStoreConnection
 
 /// <summary>The cluster's ranges and limits, as a client needs them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits);
+public sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits)
+{
+    /// <summary>The id that the cluster got when it formed; empty if the connection does not know it.</summary>
+    public Guid Cluster { get; init; }
+}

@@ -36,13 +36,16 @@ internal sealed class RowChanges
     /// <summary>Whether a restore made these changes.</summary>
     public bool AreRestored { get; set; }
 
+    /// <summary>Whether a restore began with this entry. Earlier versions may stem from another cluster.</summary>
+    public bool BeginsRestore { get; set; }
+
     /// <param name="payload">
     /// The entry's payload. Most keys and values of the changes point into it instead of being copied.
     /// </param>
     public void Begin(ReadOnlyMemory<byte> payload)
     {
         _changes.Clear();
-        AreRestored = false;
+        (AreRestored, BeginsRestore) = (false, false);
         _payload = payload;
     }
 

@@ -35,6 +35,7 @@ public sealed partial class GroupState
     {
         if (!Descriptor.ContainsRange(raise.Key, raise.End)) return AnswerStatus.WrongRange;
         Raise(Level, (ulong)raise.Number);
+        _changes?.BeginsRestore = true;
         return AnswerStatus.Ok;
     }
 

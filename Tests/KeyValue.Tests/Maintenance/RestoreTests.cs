@@ -107,7 +107,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    public void A_watcher_that_is_away_during_a_split_and_a_restore_gets_the_restored_rows()
+    public void A_watcher_that_is_away_during_a_split_and_a_restore_starts_again()
     {
         var connection = new WrappedConnection(_cluster);
         var observer = new Observer(_cluster, _cluster.CreateWrappedClient(_ => connection), KeyRange.Prefix("B"));
@@ -117,7 +117,57 @@ public sealed class RestoreTests
         connection.Handle = (_, send) => send();
         _cluster.RunFor(Seconds(2));
         observer.Stop(_cluster);
-        Assert.Equal(["B1=old", "B2=old"], observer.Told);
+        Assert.Equal([ChangeKind.Start, ChangeKind.Start], observer.Changes.Select(change => change.Kind));
+    }
+
+    /// <param name="ownWrites">With 20, the new cluster has passed the token's version before the restore.</param>
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(20, true)]
+    [InlineData(0, false)]
+    public void A_token_of_the_lost_cluster_makes_a_watch_start_again(int ownWrites, bool isRestored)
+    {
+        StoreCluster lost = StoreCluster.Start(new StoreClusterOptions { Groups = 2 });
+        var before = new Observer(lost, lost.CreateClient(), KeyRange.Prefix("B"));
+        foreach (string key in (string[])["B1", "B2", "B3"]) lost.Put(lost.CreateClient(), key, "old");
+        lost.RunUntil(() => before.Told.Length == 3, Seconds(20), "the watcher has seen the keys");
+
+        KvClient client = _cluster.CreateClient();
+        // Another watcher makes the new cluster keep its changes from the beginning.
+        var other = new Observer(_cluster, client, KeyRange.Prefix("B"));
+        for (int i = 0; i < ownWrites; i++)
+        {
+            _cluster.Put(client, "A", "new");
+            _cluster.Run(() => client.DeleteAsync("A"));
+        }
+        if (isRestored) Restore("first", Row("B1"));
+        var resumed = new Observer(_cluster, client, KeyRange.Prefix("B"), before.Changes[^1].Token);
+        _cluster.RunUntil(() => resumed.Changes.Count > 0, Seconds(20), "the watcher is told");
+        Assert.Equal(ChangeKind.Start, resumed.Changes[0].Kind);
+        _cluster.Put(client, "B4", "new");
+        _cluster.RunUntil(() => resumed.Told is ["B4=new"] && other.Told is [.., "B4=new"], Seconds(20), "both go on");
+    }
+
+    [Fact]
+    public void A_client_that_knew_other_groups_follows_the_cluster_that_has_replaced_its_own()
+    {
+        IStoreConnection inner = _cluster;
+        StoreRoutes present = _cluster.Run(() => inner.GetRoutesAsync().AsTask())! with { Cluster = Guid.NewGuid() };
+        // The lost cluster had been split, so its descriptors look newer than those of the new one.
+        GroupDescriptor lost = present.Ranges.Groups[0] with { Group = new(9), End = [], RangeVersion = 50 };
+        StoreRoutes routes = present with { Ranges = new RangeMap([lost]) { Level = 1 }, Cluster = Guid.NewGuid() };
+        var connection = new WrappedConnection(_cluster) { Routes = () => Task.FromResult<StoreRoutes?>(routes) };
+        connection.Handle = (_, _) => Task.FromResult(new GroupReply(
+            connection.Attempts == 1 ? GroupReplyStatus.Answered : GroupReplyStatus.Unavailable,
+            new WatchReply(1, []).Encode(), default));
+        KvClient client = _cluster.CreateWrappedClient(_ => connection);
+        var observer = new Observer(_cluster, client, KeyRange.Prefix("B"));
+
+        (routes, connection.Handle) = (present, (_, send) => client.ClustersReplaced > 0 ? send()
+            : Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable)));
+        _cluster.RunUntil(() => observer.Changes.Count == 2, Seconds(20), "the watch has started again");
+        _cluster.Put(client, "B1", "new");
+        _cluster.RunUntil(() => observer.Told is ["B1=new"], Seconds(20), "the watcher is told");
     }
 
     [Fact]

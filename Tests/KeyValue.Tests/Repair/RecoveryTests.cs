@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Control;
 using Orleans.Raft.KeyValue.Tests.Transactions;
+using Orleans.Raft.KeyValue.Tests.Watches;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -31,6 +32,26 @@ public sealed class RecoveryTests
         cluster.Refill(Lost);
         cluster.CrashNode(Survivor);
         Assert.Equal(("last", "early"), (cluster.Get(client, "A"), cluster.Get(client, "z")));
+    }
+
+    [Fact]
+    public void A_watcher_starts_again_after_a_recovery_has_taken_a_change_back()
+    {
+        StoreCluster cluster = Start();
+        KvClient client = cluster.CreateClient();
+        var observer = new Observer(cluster, client, KeyRange.Prefix("A"));
+        cluster.RunFor(Seconds(1));
+        cluster.CrashNode(Survivor);
+        cluster.Put(client, "A", "lost");
+        cluster.RunUntil(() => observer.Told is ["A=lost"], Seconds(20), "the watcher has seen the write");
+        cluster.Crash(Lost);
+        cluster.StartNode(Survivor);
+
+        cluster.Recover();
+        Assert.Null(cluster.Get(client, "A"));
+        var resumed = new Observer(cluster, client, KeyRange.Prefix("A"), observer.Changes[1].Token);
+        cluster.RunUntil(() => observer.Changes[^1].Kind == ChangeKind.Start
+            && resumed.Changes is [{ Kind: ChangeKind.Start }], Seconds(20), "both watchers have started again");
     }
 
     [Fact]
