@@ -7,7 +7,7 @@ internal sealed class StatusCommand : ShellCommand
 {
     public override string Name => "status";
 
-    public override string Usage => "status [--health]";
+    public override string Usage => "status [--health|--formats]";
 
     public override string Summary => "Prints groups, replicas and nodes, one in each line.";
 
@@ -18,17 +18,23 @@ internal sealed class StatusCommand : ShellCommand
         node slot-1 ... silo=silo-2      if the node is a slot: the silo that hosts it
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
         A health line ends with notice= if there is a warning. These lines go to standard error; --health prints
-        only them, to standard output.
+        only them, to standard output. --formats prints only the oldest version that can read the cluster's data.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [new("health", TakesValue: false)];
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [new("health", TakesValue: false), new("formats", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (0, 0);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
+        if (arguments.Has("formats"))
+        {
+            context.Output.Line($"formats {await context.RequireClient().GetFormatsAsync(cancellationToken)}");
+            return;
+        }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
         string[] health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
         if (arguments.Has("health"))

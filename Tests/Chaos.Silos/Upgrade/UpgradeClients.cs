@@ -13,19 +13,21 @@ using Xunit;
 
 namespace Orleans.Raft.Upgrade;
 
-/// <summary>A client of this build and the <c>kv</c> tool of 0.1.0. Both stay connected during an upgrade.</summary>
-internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gateways) : IDisposable
+/// <summary>A client of this build and the <c>kv</c> tool of a release. Both stay connected during an upgrade.</summary>
+internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gateways, ReleasedPrograms released)
+    : IDisposable
 {
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(1);
 
     private int _fillings;
+    private int _transactions;
 
     private IKeyValueStore Store => host.Services.GetRequiredService<IKeyValueStore>();
 
     private IClusterAdministration Administration => host.Services.GetRequiredService<IClusterAdministration>();
 
     public static async Task<UpgradeClients> StartAsync(ReleasedPrograms released, string gateways) =>
-        new(await ConnectAsync(gateways), ShellProcess.Start(released.Kv, ["--gateways", gateways]), gateways);
+        new(await ConnectAsync(gateways), ShellProcess.Start(released.Kv, ["--gateways", gateways]), gateways, released);
 
     /// <summary>Keeps both clients busy during some work, and checks every answer that they got.</summary>
     public async Task LoadWhileAsync(Func<Task> work)
@@ -44,7 +46,7 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         RequireAllAnswered(few, "few");
         RequireAllAnswered(many, "many");
         Assert.Equal(await appending, (await AskOldKvAsync("get appended"))?.Length);
-        Console.WriteLine($"  kv of 0.1.0: {await appending} appends, each applied once");
+        Console.WriteLine($"  kv of {released.Version}: {await appending} appends, each applied once");
     }
 
     /// <summary>
@@ -62,7 +64,17 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     public async Task<string?> FindHostOfOnlySlotAsync() => (await Administration.GetStatusAsync()).Nodes.Single().Silo;
 
-    public async Task RequireNewCommandsRefusedAsync()
+    /// <summary>Requires that a cluster that keeps the release's formats serves exactly the release's commands.</summary>
+    public async Task RequireReleasedCommandsAsync()
+    {
+        await (released.IsFirst ? RequireNewCommandsRefusedAsync() : WaitForNewCommandsAsync());
+        Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
+    }
+
+    public Task WaitForNewerFormatsAsync() => PostgresServer.WaitUntilAsync("the cluster uses newer formats",
+        async () => await ((KvClient)Store).GetFormatsAsync() != released.Version);
+
+    private async Task RequireNewCommandsRefusedAsync()
     {
         await RefusedAsync<UpgradeNeededException>("version", () => Store.ReadAsync("new"));
         await RefusedAsync<UpgradeNeededException>("transaction", () => Store.PutAsync("new", "1", s_deadline));
@@ -88,7 +100,8 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         await using IAsyncEnumerator<Change> changes =
             Store.WatchAsync(KeyRange.Prefix("new")).GetAsyncEnumerator(deadline.Token);
         await changes.MoveNextAsync();
-        await Store.Transaction().RequireAbsent("!").Put("!", "1").Put("new", "1", s_deadline).CommitAsync();
+        string once = $"!{++_transactions}";
+        await Store.Transaction().RequireAbsent(once).Put(once, "1").Put("new", "1", s_deadline).CommitAsync();
         await changes.MoveNextAsync();
         Assert.Equal(changes.Current.Version, (await Store.ReadAsync("new"))?.Version);
     }
@@ -134,7 +147,7 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         for (; !end.IsCompleted && await pace.WaitForNextTickAsync(); count++)
         {
             string? answer = await AskOldKvAsync("append appended x");
-            Assert.True(answer == "OK", $"kv of 0.1.0 answered: {answer ?? oldKv.Errors}");
+            Assert.True(answer == "OK", $"kv of {released.Version} answered: {answer ?? oldKv.Errors}");
         }
         return count;
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Reflection;
 using Orleans.Raft.PostgreSql;
 
 namespace Orleans.Raft.Upgrade;
@@ -10,11 +11,11 @@ internal static class UpgradeCommand
     {
         var released = new Option<string>("--released")
         {
-            Description = "A checkout of version 0.1.0 with Release builds of Silo and Client.",
+            Description = "A checkout of a release with Release builds of Silo and Client.",
             Required = true,
         };
         var only = new Option<UpgradeCase?>("--only") { Description = "Runs one case instead of all." };
-        var command = new Command("upgrade", "Upgrades clusters of version 0.1.0 silo by silo.") { released, only };
+        var command = new Command("upgrade", "Upgrades clusters of a release silo by silo.") { released, only };
         command.SetAction(parsed => RunAsync(parsed.GetValue(released)!,
             parsed.GetValue(only) is { } one ? [one] : Enum.GetValues<UpgradeCase>()));
         return command;
@@ -27,7 +28,7 @@ internal static class UpgradeCommand
         foreach (UpgradeCase kind in cases)
         {
             string directory = Directory.CreateTempSubdirectory("upgrade-").FullName;
-            Console.WriteLine($"{kind}: after a failure, the logs stay in {directory}");
+            Console.WriteLine($"{kind} from {released.Version}: after a failure, the logs stay in {directory}");
             string name = kind.ToString().ToLowerInvariant();
             string[] database = kind == UpgradeCase.Disks
                 ? ["--clustering", "postgresql", "--database", await server.CreatePooledDatabaseAsync(name)]
@@ -35,7 +36,7 @@ internal static class UpgradeCommand
                     slots: kind == UpgradeCase.Slots ? 3 : 1)).Arguments;
             using (var run = new UpgradeRun(kind, released, directory, database)) await run.RunAsync();
             Directory.Delete(directory, recursive: true);
-            Console.WriteLine($"{kind}: passed");
+            Console.WriteLine($"{kind} from {released.Version}: passed");
         }
     }
 }
@@ -49,13 +50,18 @@ internal enum UpgradeCase
     /// <summary>Three silos with three slots in PostgreSQL.</summary>
     Slots,
 
-    /// <summary>Three silos that share one slot, so that the last silo still running 0.1.0 hosts no slot.</summary>
+    /// <summary>Three silos that share one slot, so that the last silo still running the release hosts no slot.</summary>
     SpareSilo,
 }
 
-/// <summary>The assemblies of version 0.1.0.</summary>
+/// <summary>The assemblies of a release.</summary>
 internal sealed record ReleasedPrograms(string Silo, string Kv)
 {
+    public string Version { get; } = AssemblyName.GetAssemblyName(Silo).Version!.ToString(3);
+
+    /// <summary>Whether the release lacks row versions, transactions and watches.</summary>
+    public bool IsFirst => Version == "0.1.0";
+
     public static ReleasedPrograms In(string folder) => new(Find(folder, "Silo"), Find(folder, "Client"));
 
     private static string Find(string folder, string project)

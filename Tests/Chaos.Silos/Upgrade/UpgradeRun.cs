@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Orleans.Raft.Upgrade;
 
-/// <summary>Takes one cluster from version 0.1.0 to this build, as in <c>docs/operate/upgrading.md</c>.</summary>
+/// <summary>Takes one cluster from a release to this build, as in <c>docs/operate/upgrading.md</c>.</summary>
 /// <param name="database">The silos' options that name their databases.</param>
 internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, string directory, string[] database)
     : IDisposable
@@ -29,7 +29,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         using UpgradeClients clients = await UpgradeClients.StartAsync(released, _silos.Cluster.Gateways);
         if (kind == UpgradeCase.SpareSilo) await UpgradeSpareSiloLastAsync(clients);
         else await clients.LoadWhileAsync(() => GoForwardBackAndForwardAsync(clients));
-        if (kind == UpgradeCase.Disks) await RequireWrongStartsRefusedAsync();
+        if (kind == UpgradeCase.Disks && released.IsFirst) await RequireWrongStartsRefusedAsync();
     }
 
     public void Dispose() => _silos.Cluster.Dispose();
@@ -40,19 +40,20 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         _silos.KeepFormats(true);
         await UpgradeAsync(_current, s_all);
         await clients.FillAsync();
-        await clients.RequireNewCommandsRefusedAsync();
+        await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(released.Silo, s_all, "--back");
         await clients.FillAsync();
 
         _silos.KeepFormats(false);
         await UpgradeAsync(_current, [0, 1]);
         await clients.FillAsync();
-        await clients.RequireNewCommandsRefusedAsync();
+        await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
-        Console.WriteLine("  new commands work, so the script must refuse to go back");
-        Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back"],
+        await clients.WaitForNewerFormatsAsync();
+        Console.WriteLine("  the formats are newer, so the script must refuse to go back");
+        Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back", "--version", released.Version],
             _ => throw new InvalidOperationException("The script restarted a silo.")));
     }
 
@@ -63,14 +64,15 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await UpgradeAsync(_current, [0, 1], "--allow-pause");
         await clients.FillAsync();
         Assert.NotEqual(SiloCluster.NameOf(2), await clients.FindHostOfOnlySlotAsync());
-        await clients.RequireNewCommandsRefusedAsync();
+        await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
     }
 
     private async Task UpgradeAsync(string program, int[] silos, params string[] options)
     {
-        string version = program == _current ? typeof(UpgradeRun).Assembly.GetName().Version!.ToString(3) : "0.1.0";
+        string version = program == _current ? typeof(UpgradeRun).Assembly.GetName().Version!.ToString(3)
+            : released.Version;
         Console.WriteLine($"  deploy/upgrade to {version}");
         Assert.Equal(0, await _silos.RunScriptAsync(silos, ["--version", version, .. options], async silo =>
         {

@@ -21,6 +21,8 @@ public sealed class UpgradeScriptTests : IDisposable
     [InlineData("true", "--back", "wait stat", "uses the new formats")]
     [InlineData("echo ERR Unavailable; [ $1 = wait ]", "--back", "wait stat", "formats are unknown")]
     [InlineData("echo ERR UpgradeNeeded; [ $1 = wait ]", "--back --from c", "wait stat c wait", "")]
+    [InlineData("echo formats 0.10.0", "--back --version 0.2.0", "wait status", "uses the new formats of 0.10.0")]
+    [InlineData("echo formats 0.2.0", "--back --version 0.2.0 --from c", "wait status c wait status", "")]
     [InlineData("echo ERR Start; [ $(wc -l <steps) != 3 ]", "--from c", "wait c wait wait", "")]
     [InlineData("echo node a state=up", "--version 0.2.0", "wait a wait status", "a runs version 0.1.0")]
     [InlineData("echo node s up silo=c; echo health s version=2", "--version 3 --from c",

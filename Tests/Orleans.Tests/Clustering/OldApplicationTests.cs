@@ -1,0 +1,75 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Hosting;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>
+/// Opens what a lone silo of version 0.2.0 wrote: its data directory <c>a</c>, with <c>silo.json</c>, the seeds' table, a
+/// snapshot and the providers' rows, and a backup of it. The silo was named <c>old</c>.
+/// </summary>
+public sealed class OldApplicationTests : IAsyncLifetime
+{
+    /// <summary>From a watch of <c>cfg/</c> that had seen <c>cfg/seen</c>, but not <c>cfg/unseen</c>.</summary>
+    private const string Token = "AQRjZmcvBGNmZzAEY2ZnLxU=";
+
+    private readonly ApplicationSilos _silos = new();
+
+    public async Task InitializeAsync()
+    {
+        await using Stream packed = typeof(OldApplicationTests).Assembly.GetManifestResourceStream("0.2.0.tar.gz")!;
+        await using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unpacked, _silos.DirectoryOf(""), overwriteFiles: true);
+    }
+
+    public async Task DisposeAsync() => await _silos.DisposeAsync();
+
+    [Fact]
+    public async Task A_data_directory_of_the_second_release_opens_intact_and_its_watch_token_resumes()
+    {
+        IHost silo = await StartAsync("a");
+        Assert.Equal("old", silo.Get<ILocalSiloDetails>().Name);
+        Assert.Contains((await silo.Get<IMembershipTable>().ReadAllAsync()).Members, row =>
+            row.Item1 is { SiloName: "old", Status: SiloStatus.Dead, ProxyPort: 47102, SiloAddress.Generation: 157409451 });
+        Change next = await ResumeAsync(silo);
+        Assert.Equal((ChangeKind.Put, true), (next.Kind, next.Key.Span.SequenceEqual("cfg/unseen"u8)));
+        await RequireRowsAsync(silo);
+    }
+
+    [Fact]
+    public async Task A_backup_of_the_second_release_is_restored_and_its_watchers_start_again()
+    {
+        IHost silo = await StartAsync("new");
+        var shell = new ShellSession(silo.Get<IKeyValueStore>(), null!, null, null, new ShellOptions());
+        Assert.Equal(0, await shell.ExecuteAsync(["restore", _silos.DirectoryOf("backup.bak")], Stream.Null));
+        Assert.Equal(ChangeKind.Start, (await ResumeAsync(silo)).Kind);
+        await RequireRowsAsync(silo);
+    }
+
+    private static Task<Change> ResumeAsync(IHost silo) => silo.Get<IKeyValueStore>()
+        .WatchAsync(KeyRange.Prefix("cfg/"), WatchToken.Parse(Token)).FirstAsync().AsTask()
+        .WaitAsync(RaftTestCluster.Deadline);
+
+    private static async Task RequireRowsAsync(IHost silo)
+    {
+        IGrainFactory grains = silo.Get<IGrainFactory>();
+        INoteGrain small = grains.GetGrain<INoteGrain>("small");
+        Assert.Equal([1, 2, 3], (await small.Read()).Content);
+        // This state is stored in chunks.
+        Assert.Equal(Enumerable.Repeat((byte)7, 1_200_000), (await grains.GetGrain<INoteGrain>("large").Read()).Content);
+        Assert.Equal((70, 30),
+            (await grains.GetGrain<IAccountGrain>("a").Add(0), await grains.GetGrain<IAccountGrain>("b").Add(0)));
+        Assert.Equal("hello", await silo.Get<IDistributedCache>().GetStringAsync("greeting"));
+        ReminderEntry? reminder = await silo.Get<IReminderTable>().ReadRow(small.GetGrainId(), "yearly");
+        Assert.Equal((2100, TimeSpan.FromDays(365)), (reminder!.StartAt.Year, reminder.Period));
+        VersionedValue? early = await silo.Get<IKeyValueStore>().ReadAsync("cfg/early");
+        Assert.Equal(("1", 12), (early!.Text, early.Version));
+    }
+
+    private Task<IHost> StartAsync(string folder) => _silos.StartAsync(folder, parts: builder => builder
+        .UseOrleansRaft().AddOrleansRaftGrainDirectory(ProviderCluster.DirectoryName).AddOrleansRaftDistributedCache()
+        .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions());
+}
