@@ -207,6 +207,7 @@ public sealed partial class EmbeddedCluster
             Logger = _logger,
             ReplicaWanted = group => _ = OpenWantedAsync(name, group),
             IsMeasured = true,
+            Memory = _memory,
             NodesOnDisk = _options.OpenStorage is null ? () => _nodes.Count : null,
         }, _ => Task.FromResult(opened.Storage), _network.For(name));
         if (_options.StartsWithoutMajority) node.StopWaitingForOthers();

@@ -23,6 +23,7 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     private readonly EmbeddedOptions _options;
     private readonly NodeFolders _folders;
     private readonly InProcessNetwork _network = new();
+    private readonly MemoryPool _memory = MemoryPool.OfProcess();
     private readonly ConcurrentDictionary<NodeName, StoreNode> _nodes = new();
 
     // Nodes that cannot run because their data is missing or unusable.

@@ -83,7 +83,11 @@ internal static class SiloHost
         raft.Zone = settings.Zone;
         raft.Controller = settings.Controller;
         raft.LogSegmentBytes = storage.LogSegmentBytes;
-        raft.Replica = raft.Replica with { SnapshotLogBytes = storage.SnapshotLogBytes };
+        raft.Replica = raft.Replica with
+        {
+            SnapshotLogBytes = storage.SnapshotLogBytes,
+            MemoryLimitBytes = storage.MemoryLimitBytes,
+        };
         raft.Slots = storage.Slots?.Select(slot => new SlotOptions(slot.Name, slot.Zone)).ToArray();
         raft.OpenStorage = storage.Slots is { } slots
             ? new SlotDatabases(slots).OpenAsync

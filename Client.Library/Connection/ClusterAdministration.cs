@@ -77,6 +77,8 @@ internal sealed class ClusterAdministration(
     {
         DiskFreeBytes = node.DiskFreeBytes,
         DiskReserveBytes = node.DiskReserveBytes,
+        MemoryLimitBytes = node.MemoryLimitBytes,
+        MemoryRoomBytes = node.MemoryRoomBytes,
         SlowestFlush = node.SlowestFlush,
         ClockOffset = node.ClockOffset,
         CertificateEnd = node.CertificateEnd,

@@ -100,6 +100,13 @@ public sealed record NodeStatusMessage(
 
     [Id(11)]
     public string? Notice { get; init; }
+
+    /// <summary>This member and the next are null if the silo runs a version before 0.3.0.</summary>
+    [Id(12)]
+    public long? MemoryLimitBytes { get; init; }
+
+    [Id(13)]
+    public long? MemoryRoomBytes { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

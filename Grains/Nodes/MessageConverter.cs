@@ -24,10 +24,13 @@ internal static class MessageConverter
             Version = status.Health?.Version,
             DiskFreeBytes = status.Health?.DiskFreeBytes,
             DiskReserveBytes = status.Health?.DiskReserveBytes,
+            MemoryLimitBytes = status.Health?.MemoryLimitBytes,
+            MemoryRoomBytes = status.Health?.MemoryRoomBytes,
             SlowestFlush = status.Health?.SlowestFlush,
             Time = TimeProvider.System.GetUtcNow(),
             CertificateEnd = options.CertificateEnd?.Invoke(),
-            Notice = options.Notice?.Invoke(),
+            Notice = string.Join("; ", new[] { status.Health?.Notice, options.Notice?.Invoke() }.OfType<string>())
+                is { Length: > 0 } notices ? notices : null,
         };
 
     public static PeerInfo ToMessage(Replica replica, int activations)

@@ -157,6 +157,7 @@ public sealed class SiloNode : IAsyncDisposable
             Logger = _logger,
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
+            Memory = Options.Memory,
             HasOlderHosts = Options.KeepFormats ? () => true : Options.Slots is null ? null : _versions.HasOlderSilo,
         }, context => Options.OpenStorage(Name, context), _network);
     }
@@ -216,6 +217,8 @@ public sealed class SiloNode : IAsyncDisposable
             do
             {
                 await Peers.ActivateMissingAsync(store);
+                if (!Serving.IsCompleted && Options.Slots is null && store.Refusal is { } refusal)
+                    throw new FormationException(refusal);
                 if (IsNoticeDue(ref noticed) && Peers.Opening is { Count: > 0 } opening)
                     SiloNodeLog.Opening(_logger, Name, string.Join(", ", opening));
                 if (store.OwnGroups.All(group => store.Find(group)?.Leader is not null)) _serving.TrySetResult();

@@ -70,6 +70,11 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// <summary>Whether this silo hands over its leadership because it is about to stop.</summary>
     public bool IsLeaving { get; private set; }
 
+    /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
+    internal string? WhyShortOfSpace => Hosted
+        .Select(node => node.Store?.WhyShortOfSpace is { } why ? $"{node.Name}: {why}" : null)
+        .FirstOrDefault(why => why is not null);
+
     internal OrleansRaftOptions Options { get; }
 
     internal SiloNetwork Network { get; }

@@ -106,6 +106,9 @@ public sealed class OrleansRaftOptions
     /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
     internal Func<string?>? Notice { get; set; }
 
+    /// <summary>The memory that the nodes of this silo share.</summary>
+    internal MemoryPool Memory { get; } = MemoryPool.OfProcess();
+
     internal bool HasStorage => OpenStorage != NoStorage;
 
     internal IReadOnlyList<NodeName> FormingNodes => Slots is { } slots && Nodes.Count == 0

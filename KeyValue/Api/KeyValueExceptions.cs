@@ -27,9 +27,20 @@ public class UnavailableException : KeyValueException
     private protected UnavailableException(string code, string message) : base(code, message) { }
 }
 
+/// <summary>A node that holds the key has too little room for more data. Nothing was applied. Reads and deletes still
+/// work.</summary>
+public abstract class StoreFullException : UnavailableException
+{
+    private protected StoreFullException(string code, string message) : base(code, message) { }
+}
+
+/// <summary>A node that holds the key has nearly reached its memory limit. Nothing was applied. Reads and deletes still
+/// work. Code: <c>MemoryFull</c>.</summary>
+public sealed class MemoryFullException(string message) : StoreFullException("MemoryFull", message);
+
 /// <summary>A node that holds the key has a nearly full disk. Nothing was applied. Reads and deletes still work. Code:
 /// <c>DiskFull</c>.</summary>
-public sealed class DiskFullException(string message) : UnavailableException("DiskFull", message);
+public sealed class DiskFullException(string message) : StoreFullException("DiskFull", message);
 
 /// <summary>The write may or may not have been applied, and may still be.</summary>
 public sealed class OutcomeUnknownException(string message, Exception? inner = null)

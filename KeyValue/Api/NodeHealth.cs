@@ -13,6 +13,12 @@ public sealed record NodeHealth(string Version)
     /// <summary>Writes are refused while <see cref="DiskFreeBytes"/> is below this.</summary>
     public long? DiskReserveBytes { get; init; }
 
+    /// <summary>The memory that the store may use in the node's process; null if it is unknown.</summary>
+    public long? MemoryLimitBytes { get; init; }
+
+    /// <summary>The memory that further data may take. Writes are refused while this is negative.</summary>
+    public long? MemoryRoomBytes { get; init; }
+
     /// <summary>The longest flush of the last minute, including one that is under way.</summary>
     public TimeSpan? SlowestFlush { get; init; }
 
@@ -23,6 +29,6 @@ public sealed record NodeHealth(string Version)
     /// <summary>When the silo's certificate expires; null without TLS.</summary>
     public DateTimeOffset? CertificateEnd { get; init; }
 
-    /// <summary>A warning about how the node is set up, such as missing TLS; null if there is none.</summary>
+    /// <summary>A warning, such as of missing TLS or of memory that runs low; null if there is none.</summary>
     public string? Notice { get; init; }
 }

@@ -23,6 +23,20 @@ public sealed class StoreTransaction(IKeyValueStore store)
     /// <summary>The writes so far, in the order in which they will be applied.</summary>
     public IReadOnlyList<WriteOperation> Writes => _writes;
 
+    /// <summary>Whether <see cref="UseReserve"/> was called.</summary>
+    internal bool MayUseReserve { get; private set; }
+
+    /// <summary>
+    /// Lets the transaction commit while other writes are refused with a <see cref="StoreFullException"/>, until a
+    /// small reserve is used up. Use it only for writes without which nothing could be read or deleted, such as the
+    /// renewal of a lease.
+    /// </summary>
+    public StoreTransaction UseReserve()
+    {
+        MayUseReserve = true;
+        return this;
+    }
+
     /// <summary>Requires that a key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
     public StoreTransaction RequireVersion(ReadOnlyMemory<byte> key, long version,

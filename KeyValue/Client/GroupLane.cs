@@ -80,8 +80,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     protected virtual bool MayTakeLong(IReadOnlyList<PendingOperation> batch) => false;
 
     /// <summary>Sends the encoded batch to the group.</summary>
-    protected Task<GroupReply> ExecuteAsync(byte[] encoded) => Client.Connection.ExecuteAsync(
-        Group, new GroupRequest(Kind, encoded) { MayShareMessage = Client.WaitingCalls > _batch.Count });
+    protected Task<GroupReply> ExecuteAsync(byte[] encoded, RequestKind? asKind = null) =>
+        Client.Connection.ExecuteAsync(
+            Group, new GroupRequest(asKind ?? Kind, encoded) { MayShareMessage = Client.WaitingCalls > _batch.Count });
 
     private async Task PumpAsync()
     {

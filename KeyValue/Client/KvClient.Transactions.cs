@@ -45,7 +45,8 @@ public sealed partial class KvClient
         StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return CommitAsync(NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken);
+        return CommitAsync(
+            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve);
     }
 
     /// <inheritdoc/>
@@ -73,7 +74,7 @@ public sealed partial class KvClient
     /// state machine.
     /// </summary>
     internal async Task<TransactionResult> CommitAsync(TimeSpan deadline,
-        IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, CancellationToken token)
+        IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, CancellationToken token, bool mayUseReserve = false)
     {
         if (_routes is null)
         {
@@ -96,10 +97,12 @@ public sealed partial class KvClient
         if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
         if (owner is not null)
         {
-            OperationAnswer answer = await SendWrite(owner.Value, encoded, deadline, canMove: true, token);
+            OperationAnswer answer =
+                await SendWrite(owner.Value, encoded, deadline, canMove: true, token, mayUseReserve);
             if (answer.Status != AnswerStatus.WrongRange) return ResultOf(answer, encoded, writeCount);
         }
-        return await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, token);
+        return await Coordinator.CommitAsync(
+            TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
     }
 
     /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
@@ -117,9 +120,9 @@ public sealed partial class KvClient
 
     /// <summary>Sends a write and returns the answer without checking its status.</summary>
     /// <param name="canMove">Whether the write waits for locks and follows its keys to another group.</param>
-    internal Task<OperationAnswer> SendWrite(
-        GroupId group, byte[] operation, TimeSpan deadline, bool canMove, CancellationToken token) =>
-        Send(group, RequestKind.Write, operation, deadline, expected: null, canMove, token);
+    internal Task<OperationAnswer> SendWrite(GroupId group, byte[] operation, TimeSpan deadline, bool canMove,
+        CancellationToken token, bool mayUseReserve = false) =>
+        Send(group, RequestKind.Write, operation, deadline, expected: null, canMove, token, mayUseReserve);
 
     /// <summary>Sends a write of many keys. If they lie in several groups, the answer is WrongRange.</summary>
     private Task<OperationAnswer> SendToOneGroup(byte[] operation, TimeSpan deadline, CancellationToken token) =>

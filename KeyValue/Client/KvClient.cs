@@ -307,7 +307,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <inheritdoc cref="PendingOperation(KvClient, RequestKind, byte[], TimeSpan, AnswerStatus?, bool)"/>
     private Task<OperationAnswer> Send(
         GroupId group, RequestKind kind, byte[] encoded, TimeSpan deadline, AnswerStatus? expected,
-        bool canMove, CancellationToken token)
+        bool canMove, CancellationToken token, bool mayUseReserve = false)
     {
         token.ThrowIfCancellationRequested();
         ObjectDisposedException.ThrowIf(_disposed, this);
@@ -318,7 +318,10 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
                 + "nothing was sent. Send fewer at a time.");
         }
         if (kind == RequestKind.LinearizableRead) Interlocked.Increment(ref _queuedReads);
-        var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove);
+        var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove)
+        {
+            MayUseReserve = mayUseReserve,
+        };
         operation.Observe(token);
         Enqueue(group, kind, operation);
         return operation.Task;

@@ -33,6 +33,12 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
 
     public bool CanMove { get; }
 
+    /// <summary>See <see cref="StoreTransaction.UseReserve"/>.</summary>
+    public bool MayUseReserve { get; init; }
+
+    /// <summary>The refusal after which the next attempt asks for the reserve; null for an ordinary attempt.</summary>
+    public StoreFullException? Refusal { get; set; }
+
     /// <summary>
     /// The session that assigned the write's sequence number; none until a number is assigned. It stays the same if the
     /// write moves to another group after a merge.

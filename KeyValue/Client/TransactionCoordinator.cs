@@ -27,14 +27,14 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     /// <summary>Applies all of a transaction or nothing, at one moment.</summary>
     /// <param name="deadline">On the client's clock.</param>
     public async Task<TransactionResult> CommitAsync(
-        TransactionContent transaction, TimeSpan deadline, CancellationToken token)
+        TransactionContent transaction, TimeSpan deadline, CancellationToken token, bool mayUseReserve = false)
     {
         long patience = FirstPatienceMilliseconds;
         for (bool isFirst = true; ; isFirst = false)
         {
             TransactionPart[] parts = TransactionPart.Divide(transaction, client.Ranges!);
             TimeSpan start = client.Now;
-            await AttemptAsync(parts, new Call(deadline, patience, isFirst, token));
+            await AttemptAsync(parts, new Call(deadline, patience, isFirst, mayUseReserve, token));
             if (parts[0].HasSucceeded)
             {
                 long[] versions = new long[transaction.Writes.Count];
@@ -84,10 +84,10 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
             others.Select(static part => part.Content.FindBounds()), deciding.Content);
         try
         {
-            deciding.Answer =
-                await client.SendWrite(deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token);
+            deciding.Answer = await client.SendWrite(
+                deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token, call.MayUseReserve);
         }
-        catch (DiskFullException)
+        catch (StoreFullException)
         {
             // The decision was never proposed, so abort. The locks must not block the deletes that would free space.
             finisher.Abort(identity.Id, others);
@@ -137,7 +137,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     {
         try
         {
-            return await client.SendWrite(part.Owner.Group, step, call.Deadline, canMove: mayWait, call.Token);
+            return await client.SendWrite(
+                part.Owner.Group, step, call.Deadline, canMove: mayWait, call.Token, call.MayUseReserve);
         }
         catch (OutcomeUnknownException)
         {
@@ -174,7 +175,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         $"The transaction did not commit before its deadline ({why}); nothing was changed. Try again.");
 
     private readonly record struct Call(
-        TimeSpan Deadline, long PatienceMilliseconds, bool IsFirstAttempt, CancellationToken Token);
+        TimeSpan Deadline, long PatienceMilliseconds, bool IsFirstAttempt, bool MayUseReserve, CancellationToken Token);
 
     /// <summary>The values that all steps of one attempt share.</summary>
     private readonly record struct Identity(TransactionId Id, ReadOnlyMemory<byte> DecidingKey, long Epoch);

@@ -26,16 +26,26 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         NoteStart();
         PendingOperation[] sent = _session is { } session ? Number(batch, session) : Numbered(batch);
         if (sent.Length == 0) return await OpenSessionAsync(batch);
+        bool usesReserve = Array.Exists(sent, static operation => operation.Refusal is not null);
+        if (usesReserve) sent = KeepRefused(sent);
 
         _writer.Reset();
         foreach (PendingOperation operation in sent)
             _writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
 
-        GroupReply reply = await ExecuteAsync(_writer.ToArray());
+        GroupReply reply = await ExecuteAsync(_writer.ToArray(), usesReserve ? RequestKind.WriteFromReserve : null);
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
                 return Distribute(sent, reply);
+            // An older node has no reserve.
+            case GroupReplyStatus.Malformed when usesReserve:
+                foreach (PendingOperation operation in sent)
+                {
+                    if (!operation.MayBeApplied) operation.Fail(operation.Refusal!);
+                    operation.Refusal = null;
+                }
+                return Retry.Later;
             case GroupReplyStatus.Malformed:
                 foreach (PendingOperation operation in sent)
                     operation.Fail(operation.MayBeApplied
@@ -50,6 +60,13 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         }
         LastProblem = Describe(reply);
         return RetryAfter(reply);
+    }
+
+    /// <summary>Picks the writes that ask for the reserve. The others wait for the next attempt.</summary>
+    private static PendingOperation[] KeepRefused(PendingOperation[] numbered)
+    {
+        foreach (PendingOperation operation in numbered) operation.IsSent = operation.Refusal is not null;
+        return Array.FindAll(numbered, static operation => operation.IsSent);
     }
 
     /// <summary>Numbers new writes up to the session's window. The rest wait for the next attempt.</summary>
@@ -139,13 +156,17 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         return RetryAfter(reply);
     }
 
-    /// <summary>Fails a write that was refused for lack of disk space. Returns false if it should be retried.</summary>
-    private bool FailIfDiskIsFull(PendingOperation operation, string? reason)
+    /// <summary>
+    /// Fails a write that was refused for lack of room, or lets its next attempt ask for the reserve. Returns false if
+    /// the write must wait.
+    /// </summary>
+    private bool SettleIfFull(PendingOperation operation, string? reason, bool usedReserve)
     {
-        if (reason?.StartsWith(SpaceRefusal.FinalPrefix, StringComparison.Ordinal) != true || operation.MayBeApplied
+        if (SpaceRefusal.ToException(reason) is not { } refusal
             || !SpaceRefusal.StoresValue(operation.Encoded, Client.Limits)) return false;
-        operation.Fail(new DiskFullException(
-            $"{reason[SpaceRefusal.FinalPrefix.Length..]}; nothing was changed. Delete keys or add space."));
+        if (operation.MayUseReserve && !usedReserve) operation.Refusal = refusal;
+        else if (operation.MayBeApplied) return false;
+        else operation.Fail(refusal);
         return true;
     }
 
@@ -158,6 +179,8 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         for (int i = 0; i < sent.Length; i++)
         {
             PendingOperation operation = sent[i];
+            bool usedReserve = operation.Refusal is not null;
+            operation.Refusal = null;
             switch (read[i].Status)
             {
                 case AnswerStatus.SessionExpired:
@@ -185,7 +208,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     break;
                 case AnswerStatus.Busy or AnswerStatus.WindowExceeded:
                     LastProblem = reply.Reason ?? "the answers to other writes left no room for this answer";
-                    if (!FailIfDiskIsFull(operation, reply.Reason)) refused++;
+                    if (!SettleIfFull(operation, reply.Reason, usedReserve)) refused++;
                     break;
                 default:
                     operation.End(read[i]);

@@ -10,15 +10,18 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="BootNonce">Changes with every start of the sender.</param>
 /// <param name="Sequence">
-/// Starts at <see cref="FirstSequence"/> with every start of the sender, and grows by one per frame.
+/// Starts at <see cref="ThirdReleaseSequence"/> with every start of the sender, and grows by one per frame.
 /// </param>
 internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonce, ulong Sequence)
 {
     /// <summary>
-    /// The first sequence number. It also serves as a capability flag: older versions, which do not track the history
-    /// of other nodes' folders, start at 0.
+    /// The first sequence number of version 0.2.0. It also serves as a capability flag: version 0.1.0, which does not
+    /// track the history of other nodes' folders, starts at 0.
     /// </summary>
     public const ulong FirstSequence = 1UL << 63;
+
+    /// <summary>The first sequence number since version 0.3.0, whose nodes understand more control messages.</summary>
+    public const ulong ThirdReleaseSequence = FirstSequence + (1UL << 62);
 
     private const uint Magic = 0x564C_524F; // "ORLV"
     private const byte Version = 1;

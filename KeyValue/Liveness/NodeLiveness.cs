@@ -68,6 +68,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.IsUpgraded;
     }
 
+    /// <summary>Whether a node is known to run version 0.3.0 or later.</summary>
+    public bool HasThirdRelease(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasThirdRelease;
+    }
+
     /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
     public TimeSpan SilenceOf(NodeName node)
     {
@@ -153,6 +159,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public bool WasAlive => _life is not null;
 
         public bool IsUpgraded => _sequence >= LivenessFrame.FirstSequence;
+
+        public bool HasThirdRelease => _sequence >= LivenessFrame.ThirdReleaseSequence;
 
         public HashSet<INodeWatcher> Watchers { get; } = [];
 

@@ -9,10 +9,10 @@ internal sealed partial class OwnReplicas
 
     /// <summary>Whether all replicas here together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
-    public bool HasLongLogs => Interlocked.Read(ref _logBytes) > options.Replica.NodeLogBytes;
+    public bool HasLongLogs => Interlocked.Read(ref _logBytes) > node.Space.Memory.LogLimitBytes;
 
     /// <summary>Each replica's share of that limit.</summary>
-    public long LogBytesShare => options.Replica.NodeLogBytes / Math.Max(1, _open.Count);
+    public long LogBytesShare => node.Space.Memory.LogLimitBytes / Math.Max(1, _open.Count);
 
     public void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
 

@@ -1,141 +1,86 @@
-using Microsoft.Extensions.Logging;
-using Orleans.Raft.Core;
-using Orleans.Raft.Storage;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a node's disk from filling up. It measures the free space, starts snapshots so that the log can shrink, and
-/// tells all nodes when their leaders must refuse writes. Thread-safe.
+/// Watches a node's disk and memory, and tells all nodes when their leaders must refuse writes. Thread-safe.
 /// </summary>
-internal sealed partial class SpaceGuard(StoreNode node, StoreNodeOptions options)
+internal sealed class SpaceGuard
 {
-    /// <summary>
-    /// The disk is measured often enough that writes at this rate cannot use up the room between two measurements.
-    /// </summary>
     private const double FastestBytesPerSecond = 4L << 30;
 
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Old files are deleted a little after the snapshot that replaces them.</summary>
-    private static readonly TimeSpan ShrinkDelay = TimeSpan.FromMilliseconds(500);
+    /// <summary>A snapshot is installed and measured within this time after its last chunk.</summary>
+    private static readonly TimeSpan InstallationTime = TimeSpan.FromSeconds(2);
 
-    private volatile SpaceBudget? _budget;
-    private volatile SpaceState _state;
+    /// <summary>The states from the best to the worst.</summary>
+    private static readonly SpaceState[] Order =
+    [
+        SpaceState.Enough, SpaceState.Tight, SpaceState.Full, SpaceState.MemoryFull, SpaceState.Shrinking,
+        SpaceState.DiskExhausted, SpaceState.MemoryExhausted,
+    ];
+
+    private readonly StoreNode _node;
+    private readonly Lock _lock = new();
     private TimeSpan _toldAt;
+    private (long Bytes, TimeSpan At) _received = (0, -InstallationTime);
+    private volatile bool _isReceiving;
 
-    // Invariant: at most one measurement runs at a time, and only that measurement changes the next three fields.
-    private bool _isMeasuring;
-    private TimeSpan _measureAt;
-    private TimeSpan _shrinksUntil;
-    private bool _wasFull;
+    public SpaceGuard(StoreNode node, StoreNodeOptions options)
+    {
+        _node = node;
+        Disk = new DiskGuard(node, options, this);
+        Memory = new MemoryGuard(node, options, this);
+    }
+
+    public DiskGuard Disk { get; }
+
+    public MemoryGuard Memory { get; }
 
     public SpaceShortages Shortages { get; } = new();
 
-    /// <summary>The last measurement; null if the storage cannot tell its space.</summary>
-    public SpaceBudget? Budget => _budget;
+    /// <summary>Why writes fail on this node; null if they do not.</summary>
+    public string? Problem => Disk.Problem ?? Memory.Problem;
 
-    public bool SchedulesSnapshots => _budget is { IsTight: true };
+    /// <summary>Why writes may soon fail on this node; null if there is enough room.</summary>
+    public string? Warning => Memory.Warning ?? Disk.Warning;
 
-    /// <summary>
-    /// The problem to show in the node's status; null unless writes fail because this node's disk is nearly full.
-    /// </summary>
-    public string? Problem => _state == SpaceState.Full && _budget is { } budget
-        ? $"its disk is nearly full, so writes are refused: {budget.FreeBytes >> 20} MiB are free and it needs " +
-            $"{(budget.ReserveBytes >> 20) + 1} MiB; delete keys or add space"
-        : null;
+    /// <summary>Whether the node's data grows because it is starting or receives snapshots.</summary>
+    public bool AreReplicasArriving => _isReceiving || Memory.IsStarting;
 
+    private SpaceState State => Array.IndexOf(Order, Disk.State) > Array.IndexOf(Order, Memory.State)
+        ? Disk.State
+        : Memory.State;
+
+    /// <summary>When to measure again, so that the fastest writes cannot use up the room unnoticed.</summary>
+    public static TimeSpan TimeToFill(long roomBytes) =>
+        TimeSpan.FromSeconds(Math.Clamp(roomBytes / FastestBytesPerSecond, 0, 1));
+
+    /// <summary>One caller at a time.</summary>
     public void Tick(TimeSpan now)
     {
-        if (_state != SpaceState.Enough && now - _toldAt >= RepeatPeriod) TellNodes();
+        if (State != SpaceState.Enough && now - _toldAt >= RepeatPeriod) TellNodes();
         Shortages.ForgetOld(now);
-        if (options.Replica.GuardsSpace && now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true))
-            _ = MeasureAsync();
+        if (!_node.ReplicaOptions.GuardsSpace) return;
+        long received = _node.Counters[StoreCount.SnapshotReceivedBytes];
+        if (received != _received.Bytes) _received = (received, now);
+        _isReceiving = now - _received.At < InstallationTime;
+        Disk.Tick(now);
+        Memory.Tick(now);
     }
 
-    private async Task MeasureAsync()
+    public void TellNodes()
     {
-        try
+        SpaceState state;
+        lock (_lock)
         {
-            if (await node.Storage.MeasureSpaceAsync() is { } space) await JudgeAsync(space);
-            else _measureAt = TimeSpan.MaxValue;
+            (state, _toldAt) = (State, _node.Now);
+            Shortages.Note(_node.Name, state, _toldAt);
         }
-        catch (FencedException)
+        foreach (FormationNode other in _node.Directory.Nodes)
         {
-            // The node has stopped.
-            _measureAt = TimeSpan.MaxValue;
-        }
-        catch (IOException failure)
-        {
-            LogNotMeasured(options.Logger, node.Name, failure.Message);
-            _measureAt = node.Now + TimeSpan.FromSeconds(10);
-            _budget = null;
-            Change(SpaceState.Enough);
-        }
-        finally
-        {
-            Volatile.Write(ref _isMeasuring, false);
+            if (other.Name == _node.Name || !_node.Liveness.IsUpgraded(other.Name)) continue;
+            bool isUnknownThere = state >= SpaceState.MemoryFull && !_node.Liveness.HasThirdRelease(other.Name);
+            _node.Control?.Send(other.Name, new SpaceNotice(isUnknownThere ? SpaceState.Full : state));
         }
     }
-
-    private async Task JudgeAsync(StorageSpace space)
-    {
-        Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
-        ReplicaSpace[] uses = Array.ConvertAll(replicas, replica => replica.Snapshots.Taking.Space);
-        var budget = new SpaceBudget(space, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
-        _budget = budget;
-        if (budget.RoomBytes < 0 && _state != SpaceState.Full) Change(SpaceState.Shrinking);
-        bool shrinks = budget.IsTight && await ShrinkAsync(replicas, uses, budget);
-        TimeSpan now = node.Now;
-        if (shrinks) _shrinksUntil = now + ShrinkDelay;
-        _measureAt = shrinks ? now : now + TimeSpan.FromSeconds(Math.Min(1, budget.RoomBytes / FastestBytesPerSecond));
-        if (budget.RoomBytes >= 0) Change(budget.IsTight ? SpaceState.Tight : SpaceState.Enough);
-        else Change(now < _shrinksUntil ? SpaceState.Shrinking : SpaceState.Full);
-    }
-
-    /// <summary>
-    /// Starts the snapshot that frees the most space, unless a snapshot is already running. Returns false if no
-    /// snapshot would help.
-    /// </summary>
-    private static async Task<bool> ShrinkAsync(Replica[] replicas, ReplicaSpace[] uses, SpaceBudget budget)
-    {
-        if (replicas.Any(replica => replica.Snapshots.Taking.IsUnderWay)) return true;
-        foreach ((Replica replica, _) in replicas.Zip(uses).Where(pair => budget.WantsSnapshot(pair.Second))
-            .OrderByDescending(pair => pair.Second.GainBytes))
-        {
-            if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryTake()) == true) return true;
-        }
-        return false;
-    }
-
-    private void Change(SpaceState state)
-    {
-        if (state == _state) return;
-        _state = state;
-        TellNodes();
-        if (state == SpaceState.Shrinking || _wasFull == (state == SpaceState.Full)) return;
-        _wasFull = !_wasFull;
-        if (Problem is { } problem) LogFull(options.Logger, node.Name, problem);
-        else LogRoom(options.Logger, node.Name);
-    }
-
-    private void TellNodes()
-    {
-        _toldAt = node.Now;
-        Shortages.Note(node.Name, _state, _toldAt);
-        foreach (FormationNode other in node.Directory.Nodes)
-        {
-            if (other.Name != node.Name && node.Liveness.IsUpgraded(other.Name))
-                node.Control?.Send(other.Name, new SpaceNotice(_state));
-        }
-    }
-
-    [LoggerMessage(180, LogLevel.Warning, "{Node}: {Problem}")]
-    private static partial void LogFull(ILogger logger, NodeName node, string problem);
-
-    [LoggerMessage(181, LogLevel.Warning, "{Node}: its disk has room for writes again")]
-    private static partial void LogRoom(ILogger logger, NodeName node);
-
-    [LoggerMessage(182, LogLevel.Warning, "{Node}: cannot measure free space, so writes may fill the disk: {Why}")]
-    private static partial void LogNotMeasured(ILogger logger, NodeName node, string why);
 }

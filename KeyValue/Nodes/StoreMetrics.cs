@@ -40,8 +40,10 @@ public sealed class StoreMetrics : IDisposable
         Gauge("raft.waiting_bytes", "By", static replicas => replicas.Sum(r => r.WaitingBytes));
         Gauge("raft.data_bytes", "By", static replicas => replicas.Sum(r => r.KeyValueBytes));
         Gauge("raft.memory_bytes", "By", static replicas => replicas.Sum(r => r.MemoryBytes));
-        SpaceGauge("raft.disk_free_bytes", static budget => budget.FreeBytes);
-        SpaceGauge("raft.disk_reserve_bytes", static budget => budget.ReserveBytes);
+        SpaceGauge("raft.memory_limit_bytes", static space => space.Memory.Budget?.LimitBytes);
+        SpaceGauge("raft.memory_room_bytes", static space => space.Memory.Budget?.RoomBytes);
+        SpaceGauge("raft.disk_free_bytes", static space => space.Disk.Budget?.FreeBytes);
+        SpaceGauge("raft.disk_reserve_bytes", static space => space.Disk.Budget?.ReserveBytes);
         _meter.CreateObservableGauge("raft.log_bytes", () => Of(_node.Storage.Status.LogBytes), "By");
         _meter.CreateObservableGauge("raft.snapshot_files", () => Of(_node.Storage.Status.SnapshotFiles), "{file}");
         _meter.CreateObservableGauge("raft.flush_stall_seconds",
@@ -56,8 +58,8 @@ public sealed class StoreMetrics : IDisposable
     private void Gauge(string name, string unit, Func<IReadOnlyList<Replica>, long> read) =>
         _meter.CreateObservableGauge(name, () => Of(read(_node.Replicas)), unit);
 
-    private void SpaceGauge(string name, Func<SpaceBudget, long> read) => _meter.CreateObservableGauge(name,
-        IEnumerable<Measurement<long>> () => _node.Space.Budget is { } budget ? [Of(read(budget))] : [], "By");
+    private void SpaceGauge(string name, Func<SpaceGuard, long?> read) => _meter.CreateObservableGauge(name,
+        IEnumerable<Measurement<long>> () => read(_node.Space) is { } bytes ? [Of(bytes)] : [], "By");
 
     private Measurement<long> Of(long value) => new(value, _tag);
 }

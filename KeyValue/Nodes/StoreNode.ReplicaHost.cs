@@ -30,9 +30,12 @@ public sealed partial class StoreNode : IReplicaHost
 
     long IReplicaHost.LogBytesShare => _replicas.LogBytesShare;
 
-    bool IReplicaHost.SchedulesSnapshots => Space.SchedulesSnapshots;
+    bool IReplicaHost.SchedulesSnapshots => Space.Disk.SchedulesSnapshots;
 
-    string? IReplicaHost.WhyNoSpace(GroupDescriptor group) => Space.Shortages.WhyNoSpace(group);
+    string? IReplicaHost.WhyNoSpace(GroupDescriptor group, bool usesReserve) =>
+        Space.Shortages.WhyNoSpace(group, usesReserve);
+
+    IMemoryGuard IReplicaHost.Memory => Space.Memory;
 
     ulong IReplicaHost.NextRandom() => NextRandom();
 

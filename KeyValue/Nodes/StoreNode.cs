@@ -170,9 +170,12 @@ public sealed partial class StoreNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Why this node has stopped taking part (it has an older copy of its directory, or was expelled);
-    /// null if it has not.</summary>
-    public string? Refusal => Folders.Refusal;
+    /// <summary>Why this node has stopped taking part (it has an older copy of its directory, was expelled, or has too
+    /// little memory to start); null if it has not.</summary>
+    public string? Refusal => Folders.Refusal ?? Space.Memory.Failure;
+
+    /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
+    public string? WhyShortOfSpace => Space.Problem ?? Space.Warning;
 
     /// <summary>
     /// Ticks the node and its awake replicas, except those that the host ticks itself. The host calls this at least a
@@ -181,7 +184,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public void Tick()
     {
         // Send no liveness frames, so that the other nodes treat this one as down.
-        if (Folders.Refusal is not null) return;
+        if (Refusal is not null) return;
         TimeSpan now = Now;
         bool hasFailed = Storage.Failure is not null;
         if (!hasFailed) Folders.Tick(now);
@@ -254,15 +257,18 @@ public sealed partial class StoreNode : IAsyncDisposable
         StorageStatus storage = Storage.Status;
         string? problem = storage.Failure?.Message
             ?? (IsDismissed ? "it was removed from the cluster; stop it" : null)
-            ?? Folders.Refusal ?? DescribeStall() ?? Space.Problem
+            ?? Refusal ?? DescribeStall() ?? Space.Problem
             ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
         return new NodeStatus(Name, IsUp: true, storage.LogBytes, storage.SnapshotFiles,
             Replicas.Sum(r => r.MemoryBytes), problem)
         {
             Health = new NodeHealth(typeof(StoreNode).Assembly.GetName().Version!.ToString(3))
             {
-                DiskFreeBytes = Space.Budget?.FreeBytes,
-                DiskReserveBytes = Space.Budget?.ReserveBytes,
+                DiskFreeBytes = Space.Disk.Budget?.FreeBytes,
+                DiskReserveBytes = Space.Disk.Budget?.ReserveBytes,
+                MemoryLimitBytes = Space.Memory.Budget?.LimitBytes,
+                MemoryRoomBytes = Space.Memory.Budget?.RoomBytes,
+                Notice = Space.Warning,
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
             },
@@ -287,6 +293,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public async Task CrashAsync()
     {
         _metrics?.Dispose();
+        Space.Memory.Stop();
         StopReplicas("its node was killed");
         await Storage.CrashAsync();
     }
@@ -294,6 +301,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _metrics?.Dispose();
+        Space.Memory.Stop();
         StopReplicas("its node is stopping");
         await Storage.DisposeAsync();
     }

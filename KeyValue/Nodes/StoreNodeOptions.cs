@@ -114,6 +114,12 @@ public sealed record StoreNodeOptions
     /// </summary>
     public Func<int>? NodesOnDisk { get; init; }
 
+    /// <summary>
+    /// The memory that this node shares with the other nodes of its process. If null, only
+    /// <see cref="ReplicaOptions.MemoryLimitBytes"/> limits the node.
+    /// </summary>
+    public MemoryPool? Memory { get; init; }
+
     public const int DefaultGroups = 4;
     public const int DefaultLogSegmentBytes = 32 << 20;
     public const int MaxGroups = PlacementOptions.MaxGroups;

@@ -140,7 +140,7 @@ internal sealed class GroupRepair(PlacementRound round)
         RoundNode? free = round.Targets
             .Where(node => !PlacementRound.HasMemberOn(group, node.Name) && round.HasRoom(group, node)
                 && round.ZonesWith(group, from, node.Name) == zones)
-            .OrderBy(node => node.Name == group.GaveUpOn)
+            .OrderBy(node => node.Name == group.GaveUpOn).ThenBy(node => node.LacksMemory)
             .ThenBy(node => node.Replicas).ThenBy(node => node.Bytes).ThenBy(node => node.Name).FirstOrDefault();
         if (free is not null) round.Move(group, from, free, reason);
         return true;

@@ -123,7 +123,7 @@ internal sealed class PlacementRound
     /// <summary>The best node for a new replica of the group, even if a move to that node cannot start yet.</summary>
     public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets
         .Where(node => !node.IsFull && !HasMemberOn(group, node.Name))
-        .OrderBy(node => node.Name == group.GaveUpOn)
+        .OrderBy(node => node.Name == group.GaveUpOn).ThenBy(node => node.LacksMemory)
         .ThenByDescending(node => ZonesWith(group, from, node.Name))
         .ThenBy(node => node.Replicas).ThenBy(node => node.Bytes).ThenBy(node => node.Name)
         .FirstOrDefault();
@@ -210,7 +210,10 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
 
     public string Zone => node.Zone;
 
-    public bool IsFull => node.Space is SpaceState.Shrinking or SpaceState.Full;
+    /// <summary>A node whose memory is full still has room for a repair.</summary>
+    public bool IsFull => node.Space is not (SpaceState.Enough or SpaceState.Tight or SpaceState.MemoryFull);
+
+    public bool LacksMemory => node.Space == SpaceState.MemoryFull;
 
     public bool HasSpareSpace => node.Space == SpaceState.Enough;
 

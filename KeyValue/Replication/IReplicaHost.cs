@@ -50,8 +50,10 @@ internal interface IReplicaHost
     /// </summary>
     string? DescribeStall();
 
-    /// <summary>Why a group must not store values now; null while the disks of all its nodes have room.</summary>
-    string? WhyNoSpace(GroupDescriptor group);
+    /// <summary>Why a group must not store values now; null while all its nodes have room.</summary>
+    string? WhyNoSpace(GroupDescriptor group, bool usesReserve);
+
+    IMemoryGuard Memory { get; }
 
     /// <summary>Whether space is so short that the node starts snapshots itself, one at a time.</summary>
     bool SchedulesSnapshots { get; }

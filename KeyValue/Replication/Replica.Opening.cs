@@ -53,7 +53,7 @@ public sealed partial class Replica
             && (storage.Recovered.Snapshot is null || host.Faults.Has(FaultPoint.SplitReplayResetsChild)))
             return GroupState.From(start, host.Faults);
         if (storage.Recovered.Snapshot is { } file)
-            return await SnapshotFiles.LoadAsync(storage, file, host.LimitsOf(own.Group), host.Faults);
+            return await SnapshotFiles.LoadAsync(storage, file, host.LimitsOf(own.Group), host.Faults, host.Memory);
         GroupDescriptor descriptor = own.Start ?? GroupDescriptor.Unknown(own.Group);
         return new GroupState(descriptor, host.LimitsOf(own.Group)) { Faults = host.Faults };
     }

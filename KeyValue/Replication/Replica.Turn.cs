@@ -188,6 +188,8 @@ public sealed partial class Replica
             _requests.ApplyEntry(entry);
         }
         Core.Applied(entries.Span[^1].Index);
+        // One turn may replay a whole log.
+        if (Core.LastApplied < Core.CommitIndex) Host.Memory.NoteLoaded(Group, State.MemoryBytes, share: 1);
         _duties.Expiry.GoOn();
         return true;
     }

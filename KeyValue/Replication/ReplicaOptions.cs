@@ -25,8 +25,9 @@ public sealed record ReplicaOptions
     public long SnapshotLogBytes { get; init; } = 32 << 20;
 
     /// <summary>
-    /// How many payload bytes of log entries a node's replicas may keep in memory together. Above this limit, replicas
-    /// with more than their share take snapshots earlier. Default 256 MiB.
+    /// How many payload bytes of log entries a node's replicas may keep in memory together, but at most a sixth of
+    /// <see cref="MemoryLimitBytes"/>. Snapshots keep the logs below this limit; if they fall so far behind that the
+    /// logs reach twice the limit, writes wait. Default 256 MiB.
     /// </summary>
     public long NodeLogBytes { get; init; } = 256 << 20;
 
@@ -68,7 +69,13 @@ public sealed record ReplicaOptions
     /// </summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Whether writes are refused while this node's disk is nearly full. Default true.</summary>
+    /// <summary>
+    /// The most memory that the store's data and logs may take in this process, at least 1 MiB. Near this limit, writes
+    /// are refused. Default null: three quarters of the process's heap limit, less what the application uses.
+    /// </summary>
+    public long? MemoryLimitBytes { get; init; }
+
+    /// <summary>Whether writes are refused while this node's disk or memory is nearly full. Default true.</summary>
     public bool GuardsSpace { get; init; } = true;
 
     /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
@@ -85,6 +92,8 @@ public sealed record ReplicaOptions
         if (StallLimit <= TimeSpan.Zero) problems.Add($"StallLimit is {StallLimit}; it must be positive.");
         if (SnapshotLogBytes < 1024) problems.Add($"SnapshotLogBytes is {SnapshotLogBytes}; it must be at least 1024.");
         if (NodeLogBytes < 1024) problems.Add($"NodeLogBytes is {NodeLogBytes}; it must be at least 1024.");
+        if (MemoryLimitBytes < 1 << 20)
+            problems.Add($"MemoryLimitBytes is {MemoryLimitBytes}; it must be at least 1048576.");
         if (SnapshotChunkBytes is < 1024 or > 1 << 20)
             problems.Add($"SnapshotChunkBytes is {SnapshotChunkBytes}; it must be 1024 to 1048576.");
         if (SnapshotBytesPerSecond < 64 << 10)

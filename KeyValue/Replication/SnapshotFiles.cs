@@ -9,9 +9,10 @@ internal static class SnapshotFiles
     private const int PieceBytes = 256 << 10;
 
     /// <summary>Reads a whole snapshot file into a new state.</summary>
+    /// <param name="memory">Hears of the progress; null if the memory need not be watched.</param>
     /// <exception cref="CorruptionException">The file is not what was written.</exception>
     public static async Task<GroupState> LoadAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits,
-        FaultPoints faults)
+        FaultPoints faults, IMemoryGuard? memory = null)
     {
         await using ISnapshotReader reader = await storage.OpenSnapshotAsync(file);
         var decoder = new GroupStateDecoder(limits) { Faults = faults };
@@ -24,6 +25,7 @@ internal static class SnapshotFiles
             checksum = Crc32C.Append(checksum, piece.AsSpan(0, read));
             decoder.Add(piece.AsSpan(0, read));
             offset += read;
+            memory?.NoteLoaded(file.Group, decoder.MemoryBytes, (double)offset / file.LengthBytes);
         }
         if (checksum != file.Checksum && !faults.Has(FaultPoint.SnapshotChecksumIgnored))
             throw new CorruptionException($"snapshot {file.Group} {file.Last}", 0,

@@ -13,6 +13,9 @@ internal sealed class SnapshotReceiver(Replica replica)
     private readonly SnapshotTrouble _trouble = new();
     private SnapshotReceiving? _receiving;
 
+    // The memory that is set aside for the transfer in _receiving.
+    private IDisposable? _memory;
+
     public bool IsIdle => _receiving is null;
 
     /// <summary>
@@ -88,15 +91,20 @@ internal sealed class SnapshotReceiver(Replica replica)
         if (_receiving is not null
             && (_receiving.Term != chunk.Term || _receiving.Snapshot != chunk.Snapshot || _receiving.From != from))
             End(_receiving);
-        if (_receiving is null && (_trouble.MustWait(replica.Now) || chunk.OffsetBytes != 0))
-        {
-            Acknowledge(from, chunk, _trouble.MustWait(replica.Now) ? -1 : 0);
-            receiving = null;
-            return false;
-        }
-        receiving = _receiving ??= new SnapshotReceiving(from, chunk,
-            new GroupStateDecoder(replica.State.Limits) { Faults = replica.Faults });
-        return true;
+        if (_receiving is null && chunk.OffsetBytes != 0 && !_trouble.MustWait(replica.Now))
+            Acknowledge(from, chunk, 0);
+        else if ((_receiving ??= TryBegin(from, chunk)) is null) Acknowledge(from, chunk, -1);
+        receiving = _receiving;
+        return receiving is not null;
+    }
+
+    /// <summary>Begins a transfer; null if the disk or the memory has no room for it now.</summary>
+    private SnapshotReceiving? TryBegin(ReplicaId from, SnapshotChunk chunk)
+    {
+        if (_trouble.MustWait(replica.Now)) return null;
+        _memory = replica.Host.Memory.TryHoldForSnapshot(chunk.TotalBytes, !replica.State.Descriptor.IsUnknown);
+        return _memory is null ? null
+            : new(from, chunk, new GroupStateDecoder(replica.State.Limits) { Faults = replica.Faults });
     }
 
     private async Task TakePartAsync(SnapshotReceiving receiving, SnapshotChunk chunk)
@@ -189,7 +197,11 @@ internal sealed class SnapshotReceiver(Replica replica)
     private void End(SnapshotReceiving receiving)
     {
         receiving.IsEnded = true;
-        if (_receiving == receiving) _receiving = null;
+        if (_receiving == receiving)
+        {
+            _receiving = null;
+            _memory!.Dispose();
+        }
         if (receiving.IsWorking || receiving.Writer is not { } writer) return;
         receiving.Writer = null;
         _ = writer.DisposeAsync().AsTask();

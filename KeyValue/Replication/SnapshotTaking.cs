@@ -17,6 +17,9 @@ internal sealed class SnapshotTaking
     private long _logBytesAtSnapshot;
     private long _lengthBytes;
 
+    // The largest size of the state since the last snapshot began.
+    private long _peakStateBytes;
+
     // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
 
@@ -91,7 +94,20 @@ internal sealed class SnapshotTaking
     public void TakeIfDue()
     {
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
-        if (IsSplitOff || (IsLogLong() && !_replica.Host.SchedulesSnapshots)) TryTake();
+        _peakStateBytes = Math.Max(_peakStateBytes, _replica.State.SnapshotBytes);
+        if (IsSplitOff || ((IsLogLong() || HasShrunk()) && !_replica.Host.SchedulesSnapshots)) TryTake();
+    }
+
+    /// <summary>
+    /// Makes the log in memory shorter, because the node's logs together are too long. Entries that are kept only for
+    /// slow followers go first. Returns false if nothing can be done now.
+    /// </summary>
+    public bool TryShortenLog()
+    {
+        long before = _replica.Core.LogBytes;
+        if (before > 2 * Space.LogBytes && _replica.Storage.Snapshot is { } file)
+            _replica.Core.Compact(LogIndex.Min(file.Last.Index, _replica.Core.LastApplied));
+        return _replica.Core.LogBytes < before || TryTake();
     }
 
     /// <summary>Begins a snapshot; false if none is possible now, or it would hold nothing new.</summary>
@@ -109,6 +125,7 @@ internal sealed class SnapshotTaking
         Invariant.Require(!IsUnderWay, "cannot take a snapshot while another is under way");
         _loan = _replica.State.Lend();
         _replica.State.LoadedBytes = 0;
+        _peakStateBytes = 0;
         _ = TakeAsync(_loan.Snapshot, _replica.State.LastApplied, _logBytesApplied);
         if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _loan.End();
     }
@@ -123,6 +140,13 @@ internal sealed class SnapshotTaking
         // Do not count restored rows: they take as much space in a snapshot as in the log, so nothing would be freed.
         return growth - _replica.State.LoadedBytes >= LogBytesToCover
             || (_replica.Host.HasLongLogs && growth >= ShareToCover && _replica.Core.LogBytes > ShareToCover);
+    }
+
+    /// <summary>Whether most of the data was deleted. The log and the last snapshot still hold it.</summary>
+    private bool HasShrunk()
+    {
+        long bytes = _replica.State.SnapshotBytes;
+        return _peakStateBytes - bytes >= Math.Max(2 * bytes, _replica.Options.SnapshotLogBytes / 8);
     }
 
     private async Task TakeAsync(GroupStateSnapshot state, EntryId last, long logBytes)

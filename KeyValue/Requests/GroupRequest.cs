@@ -35,6 +35,12 @@ public enum RequestKind : byte
 
     /// <summary>A command batch that may hold the writes of a restore. For administrators.</summary>
     Restore = 7,
+
+    /// <summary>
+    /// A command batch that may use the reserve of a node that is nearly full. A client sends it only after a refusal.
+    /// Versions before 0.3.0 answer Malformed.
+    /// </summary>
+    WriteFromReserve = 8,
 }
 
 /// <summary>A batch for one group.</summary>

@@ -1,14 +1,27 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Handles a batch when a disk is nearly full: refuses the commands that store values, and runs the others. A refused
-/// command is answered <see cref="AnswerStatus.Busy"/>, a status that clients of version 0.1.0 also understand, and the
-/// reply's reason gives the cause.
+/// Handles a batch when a disk or the memory is nearly full: refuses the commands that store values, and runs the
+/// others. A refused command is answered <see cref="AnswerStatus.Busy"/>, a status that clients of version 0.1.0 also
+/// understand, and the reply's reason gives the cause.
 /// </summary>
 internal static class SpaceRefusal
 {
-    /// <summary>The prefix of a reason that tells the client that waiting will not help.</summary>
-    public const string FinalPrefix = "DiskFull: ";
+    // A reason with one of these prefixes tells the client that waiting will not help.
+    public const string DiskPrefix = "DiskFull: ";
+    public const string MemoryPrefix = "MemoryFull: ";
+
+    /// <summary>The exception for a write that was refused for a reason; null if the write should wait.</summary>
+    public static StoreFullException? ToException(string? reason)
+    {
+        if (reason?.StartsWith(DiskPrefix, StringComparison.Ordinal) == true)
+            return new DiskFullException(Explain(reason[DiskPrefix.Length..], "add space"));
+        return reason?.StartsWith(MemoryPrefix, StringComparison.Ordinal) == true
+            ? new MemoryFullException(Explain(reason[MemoryPrefix.Length..], "add memory or silos"))
+            : null;
+
+        static string Explain(string cause, string remedy) => $"{cause}; nothing was changed. Delete keys or {remedy}.";
+    }
 
     /// <param name="request">A request whose batch is known to be well formed.</param>
     /// <param name="execute">Runs the commands that are not refused.</param>

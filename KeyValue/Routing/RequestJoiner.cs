@@ -39,7 +39,8 @@ public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions 
 
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
-        if (request.Kind is RequestKind.Administer or RequestKind.Watch or RequestKind.Maintain or RequestKind.Restore)
+        if (request.Kind is RequestKind.Administer or RequestKind.Watch or RequestKind.Maintain or RequestKind.Restore
+            or RequestKind.WriteFromReserve)
             return target.ExecuteAsync(group, request);
         if (_limits is not { } limits) return ExecuteFirstAsync(group, request);
         // Validate first, so that one caller's malformed batch cannot make a whole combined batch fail.

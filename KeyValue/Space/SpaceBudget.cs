@@ -23,6 +23,8 @@ internal sealed class SpaceBudget
         long snapshots = Math.Max(2, nodes) * replicas.Select(replica => replica.StateBytes).DefaultIfEmpty().Max();
         long growth = replicas.Sum(replica => replica.GrowthBytes);
         ReserveBytes = snapshots + (nodes * (growth + space.LogReserveBytes)) + MarginBytes;
+        bool countsLog = space.FreeBytes < snapshots;
+        HeldBytes = replicas.Sum(replica => replica.StateBytes + (countsLog ? replica.LogBytes : 0));
         IsTight = RoomBytes < MarginBytes + (nodes * replicas.Sum(replica => replica.StateBytes));
     }
 
@@ -35,6 +37,14 @@ internal sealed class SpaceBudget
 
     /// <summary>Whether there is too little space for all replicas to take a snapshot at the same time.</summary>
     public bool IsTight { get; }
+
+    /// <summary>How much the writes that use the reserve may add while other writes are refused.</summary>
+    public long WriteReserveBytes => Math.Min(WriteReserve.MostBytes, MarginBytes / 2);
+
+    /// <summary>
+    /// The bytes whose growth uses up that reserve. The log counts only when the disk lacks the room to shorten it.
+    /// </summary>
+    public long HeldBytes { get; }
 
     /// <summary>
     /// Extra space for deletes, and for the writes that are accepted before the leaders hear of a shortage.

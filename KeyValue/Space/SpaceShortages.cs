@@ -3,22 +3,31 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Whether a node's disk has room for writes. Sent as one byte.</summary>
+/// <summary>Whether a node's disk and memory have room for writes. Sent as one byte.</summary>
 internal enum SpaceState : byte
 {
     Enough = 0,
 
-    /// <summary>Too little is free, but snapshots are making room. Writes wait.</summary>
+    /// <summary>There is too little room, but snapshots are making more. Writes wait.</summary>
     Shrinking = 1,
 
-    /// <summary>Too little is free, and the node can do nothing about it. Writes fail.</summary>
+    /// <summary>Too little of the disk is free, and the node can do nothing about it. Writes fail.</summary>
     Full = 2,
 
     /// <summary>Writes are accepted, but balancing moves no further replicas to this node.</summary>
     Tight = 3,
+
+    /// <summary>The data has reached its limit in memory. Writes fail. New in 0.3.0, as are the rest.</summary>
+    MemoryFull = 4,
+
+    /// <summary>Like <see cref="Full"/>, and the reserve is used up too.</summary>
+    DiskExhausted = 5,
+
+    /// <summary>Like <see cref="MemoryFull"/>, and the reserve is used up too.</summary>
+    MemoryExhausted = 6,
 }
 
-/// <summary>Tracks the nodes that have reported being short of disk space. Thread-safe.</summary>
+/// <summary>Tracks the nodes that have reported being short of disk space or memory. Thread-safe.</summary>
 internal sealed class SpaceShortages
 {
     /// <summary>
@@ -44,18 +53,28 @@ internal sealed class SpaceShortages
     }
 
     /// <summary>The reason for a <see cref="SpaceRefusal"/>; null while all nodes of a group have room.</summary>
-    public string? WhyNoSpace(GroupDescriptor group)
+    public string? WhyNoSpace(GroupDescriptor group, bool usesReserve)
     {
         if (_nodes.IsEmpty) return null;
         string? reason = null;
         foreach (ReplicaPlacement replica in group.Replicas)
         {
-            SpaceState state = Of(replica.Node);
-            if (state == SpaceState.Shrinking) reason = $"{replica.Node} is making room on its nearly full disk";
-            if (state != SpaceState.Full) continue;
-            return $"{SpaceRefusal.FinalPrefix}The disk of {replica.Node} is nearly full, so {group.Group} takes " +
-                "only reads and deletes";
+            switch (Of(replica.Node))
+            {
+                case SpaceState.Shrinking:
+                    reason = $"{replica.Node} is making room on its disk or in its memory";
+                    break;
+                case SpaceState.Full when !usesReserve:
+                case SpaceState.DiskExhausted:
+                    return Refuse($"{SpaceRefusal.DiskPrefix}The disk", replica.Node, group.Group);
+                case SpaceState.MemoryFull when !usesReserve:
+                case SpaceState.MemoryExhausted:
+                    return Refuse($"{SpaceRefusal.MemoryPrefix}The memory", replica.Node, group.Group);
+            }
         }
         return reason;
     }
+
+    private static string Refuse(string what, NodeName node, GroupId group) =>
+        $"{what} of {node} is nearly full, so {group} takes only reads and deletes";
 }

@@ -38,6 +38,9 @@ public sealed partial class GroupStateDecoder
 
     internal FaultPoints Faults { get; init; }
 
+    /// <summary>The estimated heap use of what has been decoded so far.</summary>
+    internal long MemoryBytes => _state?.State.MemoryBytes ?? 0;
+
     private enum Part
     {
         Head,

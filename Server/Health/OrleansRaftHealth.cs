@@ -29,6 +29,9 @@ public sealed class OrleansRaftHealth
     public string? WhyNotReady =>
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
+    /// <summary>Why writes fail or will soon fail, because this silo is short of disk space or memory.</summary>
+    public string? WhyShortOfSpace => _store?.Nodes.WhyShortOfSpace;
+
     /// <summary>
     /// Why the silo is not ready, or has not yet caught up on the writes that it missed. A rolling restart must wait
     /// until this is null. Other silos being down is not in itself a reason.

@@ -16,6 +16,7 @@ public sealed class OrleansRaftSiloOptions
         "different hosts separated by commas, each with or without a port, such as host-a,host-b:11110";
 
     internal const int MaxSeedEpoch = 100;
+    internal const int LeastMemoryLimit = 16;
 
     private const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
@@ -67,6 +68,10 @@ public sealed class OrleansRaftSiloOptions
     /// another kind of clustering the first silo of the cluster.</summary>
     public string? Nodes { get; set; }
 
+    /// <summary>The most memory that the store may use, in MiB; at least 16. Near this limit, writes are refused.
+    /// Default: three quarters of the process's heap limit, less what the application uses.</summary>
+    public int? MemoryLimit { get; set; }
+
     /// <summary>The problems that were found while these options were read from the configuration.</summary>
     internal List<string> ReadProblems { get; } = [];
 
@@ -87,6 +92,7 @@ public sealed class OrleansRaftSiloOptions
         CheckRange(nameof(SeedPort), SeedPort, Seeds is null ? 1 : 0, IPEndPoint.MaxPort);
         CheckRange(nameof(SeedEpoch), SeedEpoch, 0, MaxSeedEpoch);
         CheckRange(nameof(Replicas), Replicas, 1, FormationPlan.MaxReplicationFactor);
+        CheckRange(nameof(MemoryLimit), MemoryLimit, LeastMemoryLimit, int.MaxValue);
         Check(nameof(Nodes), Nodes, NodeNames is not { } names || (names.All(IsName) && AreDistinct(names)),
             $"different names separated by commas, each of {NameRule}");
         return problems;

@@ -25,6 +25,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Zone = Text(nameof(options.Zone));
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
+        options.MemoryLimit = Number(nameof(options.MemoryLimit));
         keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
         // Refuse unknown keys. If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.
         options.ReadProblems.AddRange(section.GetChildren()

@@ -66,7 +66,7 @@ internal static class CallRules
         return kind switch
         {
             RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => null,
-            RequestKind.Write => NameCommand(batch),
+            RequestKind.Write or RequestKind.WriteFromReserve => NameCommand(batch),
             _ => $"a request of kind {kind}",
         };
     }

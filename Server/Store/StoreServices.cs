@@ -23,7 +23,8 @@ internal static class StoreServices
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
-            .Add(Check("ready", nodes => nodes.WhyNotReady));
+            .Add(Check("ready", nodes => nodes.WhyNotReady))
+            .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded));
     }
 
     private static void Complete(OrleansRaftOptions store, IServiceProvider services)
@@ -35,19 +36,23 @@ internal static class StoreServices
         store.FindsNodes = true;
         store.OpenStorage = (_, context) => NodeStorage.OpenOwnedAsync(new LocalDisk(directory), context);
         store.Zone = options.Zone ?? store.Zone;
+        if (options.MemoryLimit is { } limit)
+            store.Replica = store.Replica with { MemoryLimitBytes = (long)limit << 20 };
         PlacementOptions placement = store.Controller.Placement;
         if (options.Replicas is { } replicas)
             store.Controller = store.Controller with { Placement = placement with { ReplicaCount = replicas } };
     }
 
-    private static HealthCheckRegistration Check(string tag, Func<SiloNodes, string?> problem) =>
+    private static HealthCheckRegistration Check(
+        string tag, Func<SiloNodes, string?> problem, HealthStatus failure = HealthStatus.Unhealthy) =>
         new($"orleans-raft-{tag}", services => new StoreHealthCheck(services.GetRequiredService<SiloNodes>(), problem),
-            null, [tag]);
+            failure, [tag]);
 
     private sealed class StoreHealthCheck(SiloNodes nodes, Func<SiloNodes, string?> problem) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) =>
-            Task.FromResult(problem(nodes) is { } why ? HealthCheckResult.Unhealthy(why) : HealthCheckResult.Healthy());
+            CancellationToken cancellationToken = default) => Task.FromResult(problem(nodes) is { } why
+            ? new HealthCheckResult(context.Registration.FailureStatus, why)
+            : HealthCheckResult.Healthy());
     }
 }

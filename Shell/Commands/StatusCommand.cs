@@ -17,8 +17,9 @@ internal sealed class StatusCommand : ShellCommand
         node node-1 state=up|down log_bytes= snapshots= memory_bytes=      and problem= if it has one
         node slot-1 ... silo=silo-2      if the node is a slot: the silo that hosts it
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
-        A health line ends with notice= if there is a warning. These lines go to standard error; --health prints
-        only them, to standard output. --formats prints only the oldest version that can read the cluster's data.
+        A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
+        warning. These lines go to standard error; --health prints only them, to standard output. --formats prints
+        only the oldest version that can read the cluster's data.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
 
@@ -57,6 +58,8 @@ internal sealed class StatusCommand : ShellCommand
             $"slowest_flush_ms={health.SlowestFlush?.TotalMilliseconds:F1} " +
             $"clock_offset_ms={(long?)health.ClockOffset?.TotalMilliseconds} " +
             $"certificate_end={health.CertificateEnd?.UtcDateTime:yyyy-MM-ddTHH:mm:ssZ}")
+            + (health.MemoryLimitBytes is null ? "" : string.Create(CultureInfo.InvariantCulture,
+                $" memory_limit_bytes={health.MemoryLimitBytes} memory_room_bytes={health.MemoryRoomBytes}"))
             + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
     }
 

@@ -33,8 +33,9 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/ready" => Answer("ready", health.WhyNotReady),
             "/health/caught-up" => Answer("caught up", await health.WhyNotCaughtUpAsync()),
             "/health/next" => Answer("next", await health.WhyNotNextAsync()),
+            "/health/space" => Answer("room", health.WhyShortOfSpace),
             _ => (StatusCodes.Status404NotFound,
-                "There are /health/live, /health/ready, /health/caught-up and /health/next."),
+                "There are /health/live, /health/ready, /health/caught-up, /health/next and /health/space."),
         };
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -13,6 +13,8 @@ internal sealed record StorageSettings
 
     public required long SnapshotLogBytes { get; init; }
 
+    public long? MemoryLimitBytes { get; init; }
+
     /// <summary>If false, writes are acknowledged before they are on the disk.</summary>
     public bool FlushToDisk { get; init; } = true;
 
@@ -24,6 +26,8 @@ internal sealed record StorageSettings
             Slots = reader.Slots(),
             LogSegmentBytes = (reader.Number("LogSegment", 32, 1, 1024) ?? 0) << 20,
             SnapshotLogBytes = (reader.Number("SnapshotAfter", 32, 1, 1 << 20) ?? 0L) << 20,
+            MemoryLimitBytes =
+                (long?)reader.Number("MemoryLimit", null, OrleansRaftSiloOptions.LeastMemoryLimit, int.MaxValue) << 20,
             FlushToDisk = !reader.Flag("NoFsync"),
         };
         reader.Check("Data", !string.IsNullOrWhiteSpace(settings.Data), "a directory");

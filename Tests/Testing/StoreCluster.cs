@@ -225,7 +225,8 @@ public sealed partial class StoreCluster : IStoreConnection
 
     private async Task<GroupReply> ExecuteAsync(RouteTable routes, GroupId group, GroupRequest request)
     {
-        if (request.Kind is not (RequestKind.Write or RequestKind.Maintain or RequestKind.Restore)
+        if (request.Kind is not (RequestKind.Write or RequestKind.Maintain or RequestKind.Restore
+                or RequestKind.WriteFromReserve)
             && _random.NextDouble() < ReadsAnywhere)
         {
             if (routes.Routes.Ranges.Find(group) is not { Replicas: var replicas })

@@ -1,0 +1,179 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Keeps a node's data and logs within the memory that its process has. It starts snapshots so that the logs shrink,
+/// and decides when writes must wait or fail. Thread-safe.
+/// </summary>
+internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions options, SpaceGuard space) : IMemoryGuard
+{
+    private const int MostSnapshotsAtOnce = 2;
+
+    /// <summary>The file and the flushes of a snapshot cost about as much as this many bytes.</summary>
+    private const long SnapshotOverheadBytes = 1 << 20;
+
+    private static readonly TimeSpan RemeasurePeriod = TimeSpan.FromSeconds(20);
+
+    private readonly MemoryPool _pool = options.Memory ?? new MemoryPool(heap: null);
+    private readonly StartingMemory _starting = new(node);
+    private volatile MemoryBudget? _budget;
+    private volatile SpaceState _state;
+    private volatile bool _isStopped;
+    private long _logLimitBytes = options.Replica.NodeLogBytes;
+    private double _bytesPerStoredByte = 1;
+
+    // Invariant: at most one measurement runs at a time, and only that measurement changes the fields below it.
+    private bool _isMeasuring;
+    private readonly WriteReserve _reserve = new();
+    private TimeSpan _measureAt;
+    private TimeSpan _remeasureAt;
+    private bool _hasWarned;
+    private bool _wasFull;
+
+    public SpaceState State => _state;
+
+    /// <summary>The last measurement; null if there is no limit.</summary>
+    public MemoryBudget? Budget => _budget;
+
+    /// <summary>The log bytes that the node's replicas may keep together.</summary>
+    public long LogLimitBytes => Volatile.Read(ref _logLimitBytes);
+
+    public bool IsStarting => !_starting.IsOver;
+
+    /// <summary>Why the node cannot start with this little memory; null if it can.</summary>
+    public string? Failure => _starting.Failure;
+
+    /// <summary>Null unless writes fail because the memory is nearly full.</summary>
+    public string? Problem => _budget is { RoomBytes: < 0 } budget
+        ? $"its memory is nearly full, so writes are refused: {Describe(budget)}"
+        : null;
+
+    /// <summary>Null unless the memory will soon be full.</summary>
+    public string? Warning => _budget is { IsTight: true, RoomBytes: >= 0 } budget
+        ? $"its memory has room for only {budget.RoomBytes >> 20} MiB more: {Describe(budget)}"
+        : null;
+
+    public void Tick(TimeSpan now)
+    {
+        if (now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true)) _ = MeasureAsync(now);
+    }
+
+    /// <summary>Returns the node's memory to the other nodes of the process.</summary>
+    public void Stop()
+    {
+        lock (_starting)
+        {
+            _isStopped = true;
+            _pool.Remove(this);
+        }
+    }
+
+    public void NoteLoaded(GroupId group, long memoryBytes, double share)
+    {
+        if (_starting.IsOver || !options.Replica.GuardsSpace) return;
+        _starting.Note(group, memoryBytes, share);
+        if (Measure(Use([])) is { } budget) _starting.RequireFit(budget);
+    }
+
+    public IDisposable? TryHoldForSnapshot(long lengthBytes, bool replacesState)
+    {
+        long bytes = (long)(lengthBytes * Volatile.Read(ref _bytesPerStoredByte));
+        long free = _budget is { } budget ? budget.LimitBytes - budget.HeldBytes : long.MaxValue;
+        // A replica that has a state must be able to catch up even if the node is over its limit.
+        return _pool.TryHold(bytes, free, fitsAlone: replacesState || bytes <= free);
+    }
+
+    private static string Describe(MemoryBudget budget) =>
+        $"the data takes {budget.DataBytes >> 20} MiB of the {budget.LimitBytes >> 20} MiB that the store may use, " +
+        "and the rest is for logs and repairs; delete keys, or add memory or silos";
+
+    private MemoryBudget? Measure(MemoryUse use)
+    {
+        lock (_starting) return _isStopped ? null : _pool.Measure(this, use, options.Replica.MemoryLimitBytes);
+    }
+
+    private MemoryUse Use(Replica[] replicas)
+    {
+        var use = new MemoryUse(replicas.Sum(replica => replica.MemoryBytes), replicas.Sum(replica => replica.LogBytes),
+            replicas.Select(replica => replica.MemoryBytes).DefaultIfEmpty().Max(), options.Replica.NodeLogBytes);
+        return _starting.IsOver ? use : _starting.Include(use);
+    }
+
+    private async Task MeasureAsync(TimeSpan now)
+    {
+        try
+        {
+            Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
+            _starting.EndIfServing();
+            MemoryUse use = Use(replicas);
+            MemoryBudget? budget = _budget = Measure(use);
+            long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
+            Volatile.Write(ref _logLimitBytes, logLimit);
+            long stored = replicas.Sum(replica => replica.SnapshotBytes);
+            if (stored > SnapshotOverheadBytes) Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
+
+            long logRoom = (logLimit * 3 / 4) - use.LogBytes;
+            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas);
+            long room = budget?.RoomBytes ?? long.MaxValue;
+            bool mustWait = shrinks && use.LogBytes - logLimit > Math.Clamp(room, logLimit / 4, logLimit);
+            _measureAt = now + SpaceGuard.TimeToFill(Math.Min(room, logRoom));
+            Change(mustWait && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
+        }
+        finally
+        {
+            Volatile.Write(ref _isMeasuring, false);
+        }
+    }
+
+    private SpaceState Judge(MemoryBudget? budget, TimeSpan now)
+    {
+        if (budget is not { RoomBytes: < 0 } || space.AreReplicasArriving) _reserve.Refill();
+        if (budget is not { RoomBytes: < 0 }) return budget is { IsTight: true } ? SpaceState.Tight : SpaceState.Enough;
+        if (budget.IsFilledByOthers && now >= _remeasureAt)
+        {
+            _remeasureAt = now + RemeasurePeriod;
+            _pool.Remeasure();
+        }
+        return _reserve.IsUsedUp(budget.DataBytes, budget.WriteReserveBytes)
+            ? SpaceState.MemoryExhausted
+            : SpaceState.MemoryFull;
+    }
+
+    /// <summary>Shortens the log that frees the most for the least writing. False if none can shrink.</summary>
+    private static async Task<bool> ShortenLogsAsync(Replica[] replicas)
+    {
+        int underWay = replicas.Count(replica => replica.Snapshots.Taking.IsUnderWay);
+        if (underWay >= MostSnapshotsAtOnce) return true;
+        // While a long log is being replaced, a snapshot for a much shorter one is not worth its cost.
+        long least = replicas.Select(replica => replica.LogBytes).DefaultIfEmpty().Max() / 4;
+        foreach (Replica replica in replicas
+            .Where(replica => replica.LogBytes > least && !replica.Snapshots.Taking.IsUnderWay)
+            .OrderByDescending(replica => (double)replica.LogBytes / (replica.SnapshotBytes + SnapshotOverheadBytes)))
+        {
+            if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryShortenLog()) == true)
+                return true;
+        }
+        return underWay > 0;
+    }
+
+    private void Change(SpaceState state)
+    {
+        if (state == _state) return;
+        _state = state;
+        space.TellNodes();
+        if (state == SpaceState.Shrinking) return;
+        string? problem = Problem;
+        if (problem is not null && !_wasFull) LogShort(options.Logger, node.Name, problem);
+        else if (problem is null && _wasFull) LogRoom(options.Logger, node.Name);
+        else if (Warning is { } warning && !_hasWarned) LogShort(options.Logger, node.Name, warning);
+        (_wasFull, _hasWarned) = (problem is not null, state != SpaceState.Enough);
+    }
+
+    [LoggerMessage(183, LogLevel.Warning, "{Node}: {Problem}")]
+    private static partial void LogShort(ILogger logger, NodeName node, string problem);
+
+    [LoggerMessage(184, LogLevel.Warning, "{Node}: its memory has room for writes again")]
+    private static partial void LogRoom(ILogger logger, NodeName node);
+}

@@ -1,0 +1,19 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>What a replica asks its node before it takes much memory. Any thread may call it.</summary>
+internal interface IMemoryGuard
+{
+    /// <summary>Reports how large a replica's state has become while it is built from storage.</summary>
+    /// <param name="share">How much of the replica's snapshot has been read, from 0 to 1.</param>
+    /// <exception cref="IOException">The node is starting, and its data does not fit.</exception>
+    void NoteLoaded(GroupId group, long memoryBytes, double share);
+
+    /// <summary>
+    /// Sets memory aside for the state of a snapshot that arrives, until the result is disposed. Null if there is no
+    /// room now.
+    /// </summary>
+    /// <param name="replacesState">Whether the replica has a state, whose memory the installation frees.</param>
+    IDisposable? TryHoldForSnapshot(long lengthBytes, bool replacesState);
+}
