@@ -37,11 +37,12 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<Departures>();
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<SiloNetwork>();
+        services.AddSingleton<SiloSurroundings>();
         services.AddSingleton(s => new SiloNodes(s.GetRequiredService<IOptions<OrleansRaftOptions>>(),
             s.GetRequiredService<ILocalSiloDetails>(),
             s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<SiloNetwork>(),
             s.GetRequiredService<NodePlaces>(), s.GetRequiredService<Departures>(),
-            s.GetRequiredService<SiloVersions>(), s.GetRequiredService<SiloEnd>(),
+            s.GetRequiredService<SiloSurroundings>(), s.GetRequiredService<SiloEnd>(),
             s.GetRequiredService<ILogger<SiloNode>>()));
         services.AddSingleton<SlotHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SiloNodes>());
@@ -51,6 +52,8 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SiloStore>();
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
         services.AddSingleton<SiloRoutes>();
+        services.AddSingleton<RouteLearner>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreGuest>();
         services.AddGrainDirectory<NoDirectory>(NoDirectory.Name, (_, _) => new NoDirectory());
         builder.AddPlacementDirector<SiloNamePlacement, SiloNamePlacementDirector>();
         builder.AddPlacementDirector<SiloKeyPlacement, SiloKeyPlacementDirector>();

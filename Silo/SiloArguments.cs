@@ -8,7 +8,8 @@ namespace Orleans.Raft.Silo;
 internal sealed class SiloArguments
 {
     private static readonly string[] Flags =
-        ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert", "AutoJoin", "KeepFormats"];
+        ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert", "AutoJoin", "KeepFormats",
+            "StoresData", "RefuseEmptyDisk"];
 
     private readonly List<(string Key, Func<ParseResult, string?> Value)> _settings = [];
     private readonly Option<bool> _verbose = new("--verbose") { Description =

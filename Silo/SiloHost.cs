@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
 using Orleans.Raft.Storage;
@@ -75,7 +76,10 @@ internal static class SiloHost
     private static void ConfigureStore(OrleansRaftOptions raft, SiloSettings settings)
     {
         (FormationSettings formation, StorageSettings storage) = (settings.Formation, settings.Storage);
-        raft.Nodes = formation.FormsWithAllSlots ? [] : formation.Nodes;
+        raft.Nodes = formation.FormsWithAllSlots || formation.FindsNodes ? [] : formation.Nodes;
+        raft.FindsNodes = formation.FindsNodes;
+        raft.StoresData = storage.StoresData;
+        raft.StopWithin = settings.StopWithin;
         raft.Joins = formation.Joins;
         raft.KeepFormats = formation.KeepsFormats;
         raft.Groups = formation.Groups;
@@ -96,10 +100,10 @@ internal static class SiloHost
 
     private static async Task<INodeStorage> OpenFolderAsync(StorageSettings storage, string name, StorageContext context)
     {
-        string data = Path.GetFullPath(storage.Data);
+        string directory = Path.GetFullPath(storage.StoreDirectoryOf(new NodeName(name)));
         INodeStorage opened = await NodeStorage.OpenOwnedAsync(
-            new LocalDisk(Path.Combine(data, name), new LocalDiskOptions { FlushToDisk = storage.FlushToDisk }), context);
-        GitIgnore.TryAdd(data, $"/{name}/", "/membership.json*");
+            new LocalDisk(directory, new LocalDiskOptions { FlushToDisk = storage.FlushToDisk }), context);
+        GitIgnore.TryAdd(Path.GetDirectoryName(directory)!, $"/{Path.GetFileName(directory)}/", "/membership.json*");
         return opened;
     }
 }

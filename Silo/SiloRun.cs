@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
@@ -15,11 +16,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     public const int Failed = 1;
     public const int BadStart = 2;
 
-    /// <summary>
-    /// How long Orleans and the storage may take to stop after leadership was handed over. With the default
-    /// <c>--stop-within</c>, a silo exits within 25 s, before the 30 s after which container hosts usually kill it.
-    /// </summary>
-    public static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan FillCheck = TimeSpan.FromMilliseconds(20);
 
     public async Task<int> RunAsync()
     {
@@ -53,6 +50,13 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         return why is null ? stopped : Failed;
     }
 
+    /// <summary>
+    /// How long a whole stop may take. Orleans and the storage get 10 to 20 s beyond <c>--stop-within</c>. By default a
+    /// silo therefore exits within 25 s, before the 30 s after which container hosts usually kill it.
+    /// </summary>
+    public static TimeSpan LimitOfStop(TimeSpan stopWithin) =>
+        TimeSpan.FromSeconds(Math.Clamp(25, stopWithin.TotalSeconds + 10, stopWithin.TotalSeconds + 20));
+
     public static int Refuse(string code, string message)
     {
         Console.Error.WriteLine($"ERR {code}: {message}");
@@ -72,7 +76,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             if (settings.Clustering.UsesSeeds) await host.StartAsync(cancellationToken);
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
-            await host.Services.GetRequiredService<SiloNodes>().Serving.WaitAsync(cancellationToken);
+            await ServeAsync(host.Services.GetRequiredService<SiloNodes>(), cancellationToken);
             return null;
         }
         catch (OperationCanceledException) when (stopSignal.IsCompleted)
@@ -103,8 +107,17 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             // A host that did not finish starting cannot be stopped. Disposing it stops the services that did start.
             if (isStarted) await host.StopAsync(CancellationToken.None);
             return Refuse("Start", $"{settings.Name} with data in "
-                + $"{Path.Combine(settings.Storage.Data, settings.Name.Value)}: {RootOf(failure).Message}");
+                + $"{settings.Storage.StoreDirectoryOf(settings.Name)}: {RootOf(failure).Message}");
         }
+    }
+
+    /// <summary>Waits until the silo serves, and holds the replicas that the cluster lacks.</summary>
+    private static async Task ServeAsync(SiloNodes nodes, CancellationToken cancellationToken)
+    {
+        await nodes.Serving.WaitAsync(cancellationToken);
+        while (nodes.WhyNotLive is null && nodes.WhyNotFilled is not null)
+            await Task.Delay(FillCheck, cancellationToken);
+        if (nodes.WhyNotLive is { } failure) throw new FormationException(failure);
     }
 
     private async Task EnterClusterAsync(IHost host, SiloEndpoints endpoints, CancellationToken cancellationToken)
@@ -126,7 +139,11 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     {
         _ = EndInTimeAsync();
         SiloNodes nodes = host.Services.GetRequiredService<SiloNodes>();
-        int left = await nodes.HandOverAsync(settings.StopWithin);
+        long start = TimeProvider.System.GetTimestamp();
+        await Task.WhenAll(nodes.AgreeToStopAsync(CancellationToken.None), host.Services.GetService<SeedGroup>()
+            ?.AgreeToStopAsync(nodes.Options.AgreeWithin, CancellationToken.None) ?? Task.CompletedTask);
+        TimeSpan rest = settings.StopWithin - TimeProvider.System.GetElapsedTime(start);
+        int left = await nodes.HandOverAsync(rest > TimeSpan.Zero ? rest : TimeSpan.Zero);
         if (left > 0)
             await Console.Error.WriteLineAsync($"Warning: {settings.Name} stops and still leads {left} group(s) that no "
                 + $"other silo took over within {settings.StopWithin.TotalSeconds} s; they elect another leader.");
@@ -136,7 +153,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
 
     private async Task EndInTimeAsync()
     {
-        TimeSpan limit = settings.StopWithin + StopLimit;
+        TimeSpan limit = LimitOfStop(settings.StopWithin);
         await Task.Delay(limit);
         StopSignals.EndAtOnce($"{settings.Name} did not stop within {limit.TotalSeconds} s");
     }

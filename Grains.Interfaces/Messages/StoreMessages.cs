@@ -58,7 +58,12 @@ public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [pr
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.SiloView")]
 public sealed record SiloViewMessage(
     [property: Id(0)] string Silo, [property: Id(1)] NodeStatusMessage? Node, [property: Id(2)] PeerInfo[] Peers,
-    [property: Id(3)] string? Host = null);
+    [property: Id(3)] string? Host = null)
+{
+    /// <summary>Whether a node that does not serve yet has the data of a store. False before version 0.3.0.</summary>
+    [Id(4)]
+    public bool HasStore { get; init; }
+}
 
 /// <summary>A silo's storage and memory.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

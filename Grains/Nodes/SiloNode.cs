@@ -18,6 +18,7 @@ public sealed class SiloNode : IAsyncDisposable
 
     private readonly SiloNetwork _network;
     private readonly SiloVersions _versions;
+    private readonly NodeEntrance _entrance;
     private readonly NodeLoop _loop;
     private readonly ILogger _logger;
     private readonly string _zone;
@@ -31,7 +32,7 @@ public sealed class SiloNode : IAsyncDisposable
     private Task _ticking = Task.CompletedTask;
 
     internal SiloNode(NodeName name, string zone, OrleansRaftOptions options, IGrainFactory grains, SiloNetwork network,
-        SiloVersions versions, NodeLoop loop, ILogger logger)
+        SiloSurroundings surroundings, NodeLoop loop, ILogger logger)
     {
         Name = name;
         Options = options;
@@ -40,7 +41,8 @@ public sealed class SiloNode : IAsyncDisposable
         Peers = new NodePeers(this, grains, logger, _stopping.Token);
         _handOver = new HandOver(name, logger, _stopping.Token);
         _network = network;
-        _versions = versions;
+        _versions = surroundings.Versions;
+        _entrance = new NodeEntrance(options, surroundings, logger);
         _loop = loop;
         _logger = logger;
     }
@@ -63,20 +65,20 @@ public sealed class SiloNode : IAsyncDisposable
         get
         {
             if (IsLeaving) return $"{Name} is about to stop";
-            if (FormedStore is not { } store) return $"{Name} is not part of a formed cluster yet";
-            if ((store.Refusal ?? store.DescribeStall()) is { } trouble) return trouble;
+            if (FormedStore is not { } store) return _store is null ? $"{Name} starts" : _entrance.DescribeWait(_store);
+            if ((store.Refusal ?? store.WhyReplaced ?? store.DescribeStall()) is { } trouble) return trouble;
             if (Peers.Opening is { Count: > 0 } opening)
                 return $"{Name} is still opening its replicas of {string.Join(", ", opening)}";
             GroupId[] without = [.. store.OwnGroups.Where(group =>
                 store.Find(group) is not { StopReason: null, Leader: not null })];
             return without.Length > 0 ? $"without a leader here: {string.Join(", ", without)}"
-                : _serving.Task.IsCompletedSuccessfully ? null : $"{Name} starts";
+                : _serving.Task.IsCompletedSuccessfully ? store.WhyNotFilled : $"{Name} starts";
         }
     }
 
     /// <summary>Why this node cannot work again until it is restarted; null while it works.</summary>
     public string? WhyNotLive => _store?.Storage.Failure is { } failure ? $"the storage failed: {failure.Message}"
-        : _store?.Refusal is { } refusal ? refusal
+        : (_store?.Refusal ?? (Options.Slots is null ? _store?.WhyReplaced : null)) is { } refusal ? refusal
         : _serving.Task.Exception is { InnerException: { } cause } ? cause.Message : null;
 
     /// <summary>Whether the node hands over its leadership because it is about to stop.</summary>
@@ -125,7 +127,7 @@ public sealed class SiloNode : IAsyncDisposable
 
     internal SiloViewMessage View() => FormedStore is { } store
         ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options), Peers.DescribeAll(store))
-        : new SiloViewMessage(Name.Value, null, []);
+        : new SiloViewMessage(Name.Value, null, []) { HasStore = _store?.Storage.Formation is not null };
 
     /// <summary>
     /// Whether a replica has failed for the lifetime of this process and is still this node's current replica of its
@@ -137,7 +139,7 @@ public sealed class SiloNode : IAsyncDisposable
 
     internal async Task OpenStoreAsync()
     {
-        _store = await StoreNode.StartAsync(new StoreNodeOptions
+        _store = await StoreNode.StartAsync(_entrance.Complete(new StoreNodeOptions
         {
             Name = Name,
             Nodes = Options.FormingNodes,
@@ -159,7 +161,7 @@ public sealed class SiloNode : IAsyncDisposable
             IsMeasured = true,
             Memory = Options.Memory,
             HasOlderHosts = Options.KeepFormats ? () => true : Options.Slots is null ? null : _versions.HasOlderSilo,
-        }, context => Options.OpenStorage(Name, context), _network);
+        }), context => Options.OpenStorage(Name, context), _network);
     }
 
     /// <param name="crashes">Whether there is no time for an orderly stop. Then nothing that is still queued is written
@@ -208,17 +210,20 @@ public sealed class SiloNode : IAsyncDisposable
 
     private async Task WatchAsync()
     {
+        Task recording = Task.CompletedTask;
         try
         {
             StoreNode store = _store!;
-            await FormAsync(store);
+            await _entrance.EnterAsync(store, _stopping.Token);
+            recording = _entrance.RecordAsync(_stopping.Token);
             using var timer = new PeriodicTimer(Options.TickPeriod);
             long noticed = TimeProvider.System.GetTimestamp();
             do
             {
                 await Peers.ActivateMissingAsync(store);
-                if (!Serving.IsCompleted && Options.Slots is null && store.Refusal is { } refusal)
-                    throw new FormationException(refusal);
+                if (recording.IsFaulted) await recording;
+                if (!Serving.IsCompleted && Options.Slots is null && (store.Refusal ?? store.WhyReplaced) is { } why)
+                    throw new FormationException(why);
                 if (IsNoticeDue(ref noticed) && Peers.Opening is { Count: > 0 } opening)
                     SiloNodeLog.Opening(_logger, Name, string.Join(", ", opening));
                 if (store.OwnGroups.All(group => store.Find(group)?.Leader is not null)) _serving.TrySetResult();
@@ -239,18 +244,6 @@ public sealed class SiloNode : IAsyncDisposable
             SiloNodeLog.CannotServe(_logger, failure, Name, failure.Message);
             _serving.TrySetException(failure);
         }
-    }
-
-    private async Task FormAsync(StoreNode store)
-    {
-        using var timer = new PeriodicTimer(Options.TickPeriod);
-        long noticed = TimeProvider.System.GetTimestamp();
-        while (!store.Formed.IsCompleted)
-        {
-            if (IsNoticeDue(ref noticed)) SiloNodeLog.Waiting(_logger, Name, string.Join(", ", store.WaitingFor));
-            await timer.WaitForNextTickAsync(_stopping.Token);
-        }
-        await store.Formed;
     }
 
     private static bool IsNoticeDue(ref long noticed)

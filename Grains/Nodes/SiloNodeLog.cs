@@ -5,8 +5,12 @@ namespace Orleans.Raft.Grains;
 
 internal static partial class SiloNodeLog
 {
-    [LoggerMessage(52, LogLevel.Warning, "{Node}: waiting for {Nodes} to form the cluster")]
-    public static partial void Waiting(ILogger logger, NodeName node, string nodes);
+    [LoggerMessage(52, LogLevel.Warning, "{Why}")]
+    public static partial void Waiting(ILogger logger, string why);
+
+    [LoggerMessage(59, LogLevel.Warning, "{Node} stops with its data valid, but {What}. Start it again with its " +
+        "directory unless the other silos report that no replica is missing.")]
+    public static partial void LeavesBehind(ILogger logger, NodeName node, string what);
 
     [LoggerMessage(58, LogLevel.Information, "{Node} is still opening its replicas of {Groups}")]
     public static partial void Opening(ILogger logger, NodeName node, string groups);

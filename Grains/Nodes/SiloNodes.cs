@@ -16,7 +16,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private readonly ConcurrentDictionary<NodeName, SiloNode> _nodes = new();
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly IGrainFactory _grains;
-    private readonly SiloVersions _versions;
+    private readonly SiloSurroundings _surroundings;
     private readonly NodePlaces _places;
     private readonly Departures _departures;
     private readonly SiloEnd _end;
@@ -24,14 +24,14 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private bool _disposed;
 
     internal SiloNodes(IOptions<OrleansRaftOptions> options, ILocalSiloDetails silo, IGrainFactory grains,
-        SiloNetwork network, NodePlaces places, Departures departures, SiloVersions versions, SiloEnd end,
-        ILogger<SiloNode> logger)
+        SiloNetwork network, NodePlaces places, Departures departures, SiloSurroundings surroundings,
+        SiloEnd end, ILogger<SiloNode> logger)
     {
         Options = options.Value;
         SiloName = silo.Name;
         _grains = grains;
         Network = network;
-        _versions = versions;
+        _surroundings = surroundings;
         _places = places;
         _departures = departures;
         _end = end;
@@ -57,7 +57,9 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
-            ?? (_serving.Task.IsCompletedSuccessfully ? null : $"{SiloName} starts");
+            ?? (_serving.Task.IsCompletedSuccessfully ? _surroundings.WhyNotSeated
+                : Options.StoresData ? $"{SiloName} starts"
+                : $"{SiloName} stores no data, and no silo that holds the store has answered yet");
 
     /// <summary>
     /// Why this silo cannot work again until it is restarted; null while it works. A slot that another silo has opened
@@ -69,6 +71,9 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     /// <summary>Whether this silo hands over its leadership because it is about to stop.</summary>
     public bool IsLeaving { get; private set; }
+
+    /// <summary>Why no other silo should stop yet: this one is about to get replicas that are missing.</summary>
+    internal string? WhyNotFilled => FormedStore?.WhyNotFilled ?? _surroundings.WhyNotSeated;
 
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
     internal string? WhyShortOfSpace => Hosted
@@ -92,7 +97,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     void ILifecycleParticipant<ISiloLifecycle>.Participate(ISiloLifecycle lifecycle)
     {
-        if (Options.Slots is not null || Options.OutlivesGrains) return;
+        if (Options.Slots is not null || Options.OutlivesGrains || !Options.StoresData) return;
         lifecycle.Subscribe("OrleansRaft.Store", ServiceLifecycleStage.RuntimeStorageServices,
             _ => OpenOwnAsync(), StopStoresAsync);
         lifecycle.Subscribe("OrleansRaft.Peers", ServiceLifecycleStage.Active, StartWatchesAsync,
@@ -122,6 +127,18 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         Task<int[]> handingOver = Task.WhenAll(Hosted.Select(node => node.HandOverAsync(limit, Leaves)));
         await _departures.AnnounceAsync(handingOver);
         return (await handingOver).Sum();
+    }
+
+    /// <summary>
+    /// Waits until this silo's groups keep their majorities without it, and warns if they do not. Call it before
+    /// <see cref="HandOverAsync"/>.
+    /// </summary>
+    internal async Task AgreeToStopAsync(CancellationToken cancellationToken)
+    {
+        IsLeaving = true;
+        if (FormedStore is { } store
+            && await store.AgreeToStopAsync(Options.AgreeWithin, cancellationToken) is { } left)
+            SiloNodeLog.LeavesBehind(_logger, store.Name, left);
     }
 
     /// <summary>A group's running replica on this silo, and its node; null if there is none.</summary>
@@ -187,7 +204,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     }
 
     private SiloNode Make(NodeName name) =>
-        new(name, Options.ZoneOf(name), Options, _grains, Network, _versions, Loop, _logger);
+        new(name, Options.ZoneOf(name), Options, _grains, Network, _surroundings, Loop, _logger);
 
     private InvalidOperationException HostedAlready(NodeName name) => new($"{SiloName} hosts {name} already.");
 

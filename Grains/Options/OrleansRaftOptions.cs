@@ -20,6 +20,12 @@ public sealed class OrleansRaftOptions
     public bool Joins { get; set; }
 
     /// <summary>
+    /// If false, the silo is no node: it needs no storage and no stable name, and reaches the store through the silos
+    /// that hold it. Not for <see cref="Slots"/>. Default true.
+    /// </summary>
+    public bool StoresData { get; set; } = true;
+
+    /// <summary>
     /// The store's slots. A slot is a node that is not tied to one silo: its data is in shared storage, such as a
     /// database, which any silo can open with <see cref="OpenStorage"/>. Each slot runs on one silo at a time, and
     /// moves to another if that silo dies. Slots need grain storage named <see cref="SlotStorage"/>, and every silo of
@@ -99,6 +105,14 @@ public sealed class OrleansRaftOptions
 
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>
     internal bool FindsNodes { get; set; }
+
+    /// <summary>How long a stopping silo has to move endangered replicas and hand over its leadership.</summary>
+    internal TimeSpan StopWithin { get; set; } = TimeSpan.FromSeconds(DefaultStopSeconds);
+
+    internal const int DefaultStopSeconds = 15;
+
+    /// <summary>The part of <see cref="StopWithin"/> that replicas have to move.</summary>
+    internal TimeSpan AgreeWithin => StopWithin * 0.8;
 
     /// <summary>When the silo's present certificate expires, for the status; null without TLS.</summary>
     internal Func<DateTimeOffset?>? CertificateEnd { get; set; }

@@ -15,6 +15,13 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     private readonly Lock _lock = new();
     private (RangeMap Ranges, RoutesMessage Message)? _encoded;
     private volatile StoreKnowledge? _learned;
+    private volatile Told? _told;
+
+    /// <summary>Names the groups that lack a replica, and what the cluster waits for; null if none does.</summary>
+    public string? WhyNotRedundant => nodes.FormedStore is { } store ? store.WhyNotRedundant
+        : _told is not { } told ? null
+        : TimeProvider.System.GetElapsedTime(told.At) > 3 * WaitLimit ? "no silo that holds the store answers"
+        : told.WhyNotRedundant;
 
     /// <summary>Null while this silo does not know of a formed cluster.</summary>
     public StoreKnowledge? Known => nodes.FormedStore is { } store ? StoreKnowledge.Of(store) : _learned;
@@ -46,11 +53,20 @@ internal sealed class SiloRoutes(SiloNodes nodes)
         await NextAsync(seen);
         return nodes.FormedStore is { } store && StoreKnowledge.Of(store) is var known
             ? new StoreKnowledgeMessage(known.Formation.Encode(), known.MetaGroup?.Encode(), Encode(known))
+            {
+                WhyNotRedundant = store.WhyNotRedundant,
+            }
             : null;
     }
 
     /// <summary>Stores the cluster's record and ranges that another silo has sent.</summary>
-    public void Learn(StoreKnowledgeMessage message) => _learned = StoreKnowledge.From(message);
+    /// <param name="hasNewRanges">If false, the ranges keep their identity, so that no client is told of them.</param>
+    public void Learn(StoreKnowledgeMessage message, bool hasNewRanges)
+    {
+        StoreKnowledge news = StoreKnowledge.From(message);
+        _learned = hasNewRanges || _learned is not { } old ? news : news with { Ranges = old.Ranges };
+        _told = new Told(message.WhyNotRedundant, TimeProvider.System.GetTimestamp());
+    }
 
     /// <summary>Returns the same message until the groups' ranges change.</summary>
     private RoutesMessage Encode(StoreKnowledge known)
@@ -70,6 +86,8 @@ internal sealed class SiloRoutes(SiloNodes nodes)
             return encoded.Message;
         }
     }
+
+    private sealed record Told(string? WhyNotRedundant, long At);
 }
 
 /// <summary>A silo's view of the cluster at one moment.</summary>

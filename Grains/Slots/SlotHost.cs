@@ -10,7 +10,7 @@ namespace Orleans.Raft.Grains;
 /// stay where they are.
 /// </summary>
 internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloRoutes routes,
-    SiloNetwork network, Departures departures, IGrainFactory grains, ILocalSiloDetails self, ILogger<SlotHost> logger)
+    RouteLearner learner, Departures departures, IGrainFactory grains, ILocalSiloDetails self, ILogger<SlotHost> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(50);
@@ -50,7 +50,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         // These run until the silo stops; its start does not wait for them.
         _loops = Task.WhenAll(
             Task.Run(() => _registry.FollowTableAsync(candidate, _stopping.Token), CancellationToken.None),
-            Task.Run(AskAboutClusterAsync, CancellationToken.None), Task.Run(CheckSlotsAsync, CancellationToken.None));
+            Task.Run(() => learner.RunAsync(places.Others, () => { }, _stopping.Token), CancellationToken.None), Task.Run(CheckSlotsAsync, CancellationToken.None));
         return Task.CompletedTask;
     }
 
@@ -75,29 +75,6 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
 
     private Task EndAllAsync(bool crashes) =>
         Task.WhenAll(nodes.Hosted.Select(node => nodes.EndAsync(node.Name, crashes)));
-
-    /// <summary>Fetches the cluster's state from other silos as long as no local node is part of the cluster.</summary>
-    private async Task AskAboutClusterAsync()
-    {
-        Guid seen = Guid.Empty;
-        for (int turn = 0; !_stopping.IsCancellationRequested; turn++)
-        {
-            IReadOnlyList<SiloAddress> others = places.Others();
-            if (nodes.FormedStore is null && others.Count > 0)
-            {
-                Task<StoreKnowledgeMessage?> call = network.WaitForKnowledgeAsync(others[turn % others.Count], seen);
-                await ((Task)call).WaitAsync(_stopping.Token).ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-                if (call.IsCompletedSuccessfully && await call is { } message)
-                {
-                    if (message.Routes.Version != seen) routes.Learn(message);
-                    seen = message.Routes.Version;
-                    continue;
-                }
-            }
-            await DelayAsync(SlotRegistryClient.RetryPause);
-        }
-    }
 
     private async Task CheckSlotsAsync()
     {

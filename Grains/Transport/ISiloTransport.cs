@@ -50,4 +50,8 @@ internal interface ISiloTransport : IGrainService
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StoreKnowledge")]
 internal sealed record StoreKnowledgeMessage([property: Id(0)] byte[] Formation, [property: Id(1)] byte[]? MetaGroup,
-    [property: Id(2)] RoutesMessage Routes);
+    [property: Id(2)] RoutesMessage Routes)
+{
+    [Id(3)]
+    public string? WhyNotRedundant { get; init; }
+}

@@ -165,7 +165,8 @@ public static class AdministrationCodec
                 buffer.Flag(drain.Undo);
                 break;
             case RemoveNodeRequest remove: buffer.Name(remove.Node); break;
-            case ReplaceNodeRequest replace: buffer.Name(replace.Node); break;
+            case ReplaceNodeRequest replace: buffer.Name(replace.Node);
+                if (replace.Store is { } store) buffer.Guid(store.Value); break;
             case SwitchBalanceRequest balance: buffer.Flag(balance.On); break;
             case RecoverRequest recover:
                 buffer.Flag(recover.Group is not null);
@@ -208,12 +209,19 @@ public static class AdministrationCodec
             case Kind.RemoveNode:
                 return reader.TryName(out NodeName removed) ? new RemoveNodeRequest(removed) : null;
             case Kind.ReplaceNode:
-                return reader.TryName(out NodeName old) ? new ReplaceNodeRequest(old) : null;
+                return ReadReplace(ref reader);
             case Kind.SwitchBalance:
                 return reader.TryFlag(out bool on) ? new SwitchBalanceRequest(on) : null;
             case Kind.Recover: return ReadRecover(ref reader);
             default: return null;
         }
+    }
+
+    private static ReplaceNodeRequest? ReadReplace(ref ByteReader reader)
+    {
+        if (!reader.TryName(out NodeName node)) return null;
+        if (reader.IsAtEnd) return new ReplaceNodeRequest(node);
+        return reader.TryGuid(out Guid store) ? new ReplaceNodeRequest(node) { Store = new StoreId(store) } : null;
     }
 
     private static RecoverRequest? ReadRecover(ref ByteReader reader)

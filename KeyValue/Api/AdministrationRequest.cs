@@ -62,9 +62,16 @@ public sealed record RemoveNodeRequest(NodeName Node) : AdministrationRequest;
 
 /// <summary>
 /// Declares that a node has lost its disk. Its replicas are replaced elsewhere, and a node with a new disk may then use
-/// its name. A repeat counts as done if the controller has just admitted that node.
+/// its name.
 /// </summary>
-public sealed record ReplaceNodeRequest(NodeName Node) : AdministrationRequest;
+public sealed record ReplaceNodeRequest(NodeName Node) : AdministrationRequest
+{
+    /// <summary>
+    /// The disk that is lost; see <see cref="NodeStatus.Store"/>. The request is done as soon as the node has another
+    /// one, so a repeat can never remove the new disk. <c>CompleteAsync</c> fills this in.
+    /// </summary>
+    public StoreId? Store { get; init; }
+}
 
 /// <summary>Switches automatic load balancing on or off. Repairs continue either way.</summary>
 public sealed record SwitchBalanceRequest(bool On) : AdministrationRequest;

@@ -82,4 +82,7 @@ public sealed record NodeStatus(NodeName Node, bool IsUp, long LogBytes, int Sna
 {
     /// <summary>Null if the node is down.</summary>
     public NodeHealth? Health { get; init; }
+
+    /// <summary>Identifies the data directory with which the node belongs to the cluster; null if unknown.</summary>
+    public StoreId? Store { get; init; }
 }

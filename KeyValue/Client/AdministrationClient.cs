@@ -31,6 +31,12 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                     : throw new UnavailableException("The controller's answer cannot be read: it comes from another "
                         + "version. Use the program of the version that the cluster runs.");
             }
+            // A controller before version 0.3.0 cannot read the name of a disk.
+            if (reply.Status == GroupReplyStatus.Malformed && request is ReplaceNodeRequest { Store: not null } replace)
+            {
+                request = replace with { Store = null };
+                continue;
+            }
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
                     + "Use the program of that version.");

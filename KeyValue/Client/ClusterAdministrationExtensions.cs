@@ -21,6 +21,11 @@ public static class ClusterAdministrationExtensions
         ArgumentNullException.ThrowIfNull(administration);
         ArgumentNullException.ThrowIfNull(request);
         ArgumentNullException.ThrowIfNull(time);
+        if (request is ReplaceNodeRequest { Store: null } replace)
+        {
+            ClusterStatus status = await administration.GetStatusAsync(cancellationToken);
+            request = replace with { Store = status.Nodes.FirstOrDefault(node => node.Node == replace.Node)?.Store };
+        }
         string? told = null;
         while (true)
         {

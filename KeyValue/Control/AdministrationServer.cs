@@ -155,11 +155,14 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     private AdministrationAnswer Replace(ReplaceNodeRequest request)
     {
         if (!registry.Nodes.TryGetValue(request.Node, out NodeEntry? node)) return NoSuch(request.Node);
+        if (request.Store is { } lostDisk && lostDisk != node.Row.Store)
+            return Done($"{request.Node} is back with a new disk");
         if (node.Row.Intent != NodeIntent.Removed)
         {
             bool reports = registry.Reports(request.Node, now);
-            // A repeat can arrive just after the node has returned with a new disk, and must not remove that disk.
-            if (request.IsRepeat && now - node.ReturnedAt < LatestRepeat && (reports || node.IsUnheardSinceReturn))
+            // An older client does not name the disk. Its repeat must not remove a disk that has just been admitted.
+            if (request is { IsRepeat: true, Store: null } && now - node.ReturnedAt < LatestRepeat
+                && (reports || node.IsUnheardSinceReturn))
                 return Done($"{request.Node} is back with a new disk");
             if (reports)
                 return Refused($"{request.Node} is up with its disk. Only a node that lost its disk is replaced; use "
@@ -210,24 +213,17 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     /// </summary>
     private AdministrationAnswer? LostMajority(NodeName name)
     {
-        foreach (GroupEntry group in registry.Groups.Values.Where(group => Has(group, name)))
+        if (registry.FindWithoutMajority(name, now) is not { } group) return null;
+        NodeName[] voters = [.. group.Replicas.Where(r => r.Role != ReplicaRole.Learner).Select(r => r.Node)];
+        NodeName[] answering = [.. voters.Where(voter => registry.Reports(voter, now))];
+        string heard = answering.Length switch
         {
-            NodeName[] voters =
-            [
-                .. group.Descriptor.Replicas.Where(r => r.Role != ReplicaRole.Learner).Select(r => r.Node),
-            ];
-            NodeName[] answering = [.. voters.Where(voter => registry.Reports(voter, now))];
-            if (2 * answering.Length > voters.Length) continue;
-            string heard = answering.Length switch
-            {
-                0 => "none of them answers",
-                1 => $"only {answering[0]} answers",
-                _ => $"only {string.Join(", ", answering)} answer",
-            };
-            return Refused($"{group.Descriptor.Group} has no majority: it is on {string.Join(", ", voters)}, "
-                + $"but {heard}. Removing {name} would lose its data. Start another of these nodes first.");
-        }
-        return null;
+            0 => "none of them answers",
+            1 => $"only {answering[0]} answers",
+            _ => $"only {string.Join(", ", answering)} answer",
+        };
+        return Refused($"{group.Group} has no majority: it is on {string.Join(", ", voters)}, "
+            + $"but {heard}. Removing {name} would lose its data. Start another of these nodes first.");
     }
 
     private AdministrationAnswer Emptying(NodeName name, string done)

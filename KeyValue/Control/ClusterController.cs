@@ -132,7 +132,13 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     /// </summary>
     private void Join(MetaRegistry registry, FormationNode joining)
     {
-        if (RefusalOf(registry, joining.Name, joining.Store) is { } refusal)
+        NodeAdmission admission = Admission(registry);
+        if (admission.ReplacesDisk(joining, node.Now))
+        {
+            registry.SetNode(registry.Nodes[joining.Name].Row with { Intent = NodeIntent.Removed }, node.Now);
+            Note($"{joining.Name}: give up its disk, because it has come back with an empty one", round: []);
+        }
+        if (admission.RefusalOf(joining, node.Now) is { } refusal)
         {
             if (_refusals.Add((joining, refusal))) ControlLog.JoinRefused(logger, node.Name, joining.Name, refusal);
             return;
@@ -140,33 +146,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (registry.Nodes.TryGetValue(joining.Name, out NodeEntry? known) && known.Row.Store == joining.Store) return;
         registry.SetNode(new NodeRow(joining.Name, joining.Store, "", NodeIntent.Member), node.Now);
         ControlLog.Joined(logger, node.Name, joining.Name, joining.Store);
-    }
-
-    private string? RefusalOf(MetaRegistry registry, NodeName name, StoreId store)
-    {
-        if (registry.Nodes.Values.FirstOrDefault(n => n.Row.Store == store && n.Row.Name != name) is { } other)
-            return $"its data directory is that of {other.Row.Name}: give each node a directory of its own.";
-        if (!registry.Nodes.TryGetValue(name, out NodeEntry? known)) return null;
-        if (known.Row.Store == store)
-        {
-            return known.Row.Intent == NodeIntent.Removed
-                ? $"{name} was removed from the cluster, and its data with it. Start it with an empty data directory."
-                : null;
-        }
-        if (known.Row.Intent != NodeIntent.Removed || node.Faults.Has(FaultPoint.ReplacedNodeRefused))
-        {
-            return $"{name} has an empty or foreign data directory (store {store}); the cluster knows it with store "
-                + $"{known.Row.Store}. It must not vote without its earlier data. Put its data directory back, "
-                + $"or, if that is lost, say 'node replace {name}' and start it again.";
-        }
-        if (!registry.CoversAllKeys())
-            return "a group that was just split off has not reported yet, and may have a replica there.";
-        GroupDescriptor? left =
-            registry.Groups.Values.Select(g => g.Descriptor).FirstOrDefault(g => g.Replicas.Any(r => r.Node == name));
-        return left is null
-            ? null
-            : $"{left.Group} and perhaps others still have a replica on the {name} that was removed. Start it again "
-                + "when they are replaced.";
     }
 
     private async Task RunAsync()
@@ -209,7 +188,10 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             if (node.MetaTerm != term) return;
             TimeSpan now = node.Now;
-            var registry = new MetaRegistry(term, state, options.Placement, now, _lastRevision + 1, node.Faults);
+            var registry = new MetaRegistry(term, state, options.Placement, now, _lastRevision + 1, node.Faults)
+            {
+                Complete = Complete,
+            };
             if (state.Nodes.Count == 0) registry.Found(node.Formation, options.IsBalanceOn, now);
             _decidesFrom = now + ListeningIntervals * options.ReportInterval;
             _registry = registry;
@@ -222,16 +204,19 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     {
         var orders = new SortedDictionary<NodeName, List<Decision>>();
         Term controller;
+        List<(NodeName To, Outlook Outlook)> outlooks;
         lock (_lock)
         {
             if (ActiveRegistry() is not { } registry) return;
             controller = registry.Controller;
             TimeSpan now = node.Now;
-            if (now >= _decidesFrom) Decide(registry, now, orders);
+            if (now >= _decidesFrom || MustHurry(registry)) Decide(registry, now, orders);
+            outlooks = MakeOutlooks(registry, now);
         }
         // Write first, so that a later controller knows of every order.
         if (!await WriteAsync(controller)) return;
         lock (_lock) TellLevel(orders);
+        foreach ((NodeName to, Outlook outlook) in outlooks) node.Send(to, outlook);
         foreach ((NodeName to, List<Decision> toDo) in orders)
         {
             Orders? message;
@@ -245,7 +230,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
         ClusterModel model = registry.Model(now);
-        model = model with { Nodes = [.. model.Nodes.Select(n => n with { Space = Shortages.Of(n.Name) })] };
+        Forget(registry, model, now, round);
+        if (MustHurry(registry)) _runs.NoteNews();
         foreach (Decision decision in PlacementController.Decide(model, options.Placement))
         {
             GroupEntry group = registry.Groups[decision.Group];

@@ -32,6 +32,8 @@ internal static partial class ControlFrame
         Introduction = 9,
         SpaceNotice = 10,
         Recovery = 11,
+        NodeNotice = 12,
+        Outlook = 13,
     }
 
     private enum OrderKind : byte
@@ -73,6 +75,8 @@ internal static partial class ControlFrame
             case Dismissal dismissal: Write(buffer, dismissal); break;
             case SpaceNotice notice: Write(buffer, notice); break;
             case RecoveryMessage recovery: Write(buffer, recovery); break;
+            case NodeNotice notice: Write(buffer, notice); break;
+            case Outlook outlook: Write(buffer, outlook); break;
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
@@ -112,6 +116,8 @@ internal static partial class ControlFrame
             Kind.Introduction => ReadIntroduction(ref reader),
             Kind.SpaceNotice => ReadSpaceNotice(ref reader),
             Kind.Recovery => ReadRecovery(ref reader),
+            Kind.NodeNotice => ReadNodeNotice(ref reader),
+            Kind.Outlook => ReadOutlook(ref reader),
             _ => null,
         };
         if (message is null)

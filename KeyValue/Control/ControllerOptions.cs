@@ -16,6 +16,12 @@ public sealed record ControllerOptions
 
     public PlacementOptions Placement { get; init; } = new();
 
+    /// <summary>
+    /// Lets the cluster agree on stops, and replace and forget nodes by itself. Default null: an administrator does
+    /// that. <c>UseOrleansRaft</c> and the <c>Silo</c> program set it.
+    /// </summary>
+    public SelfRepairOptions? SelfRepair { get; init; }
+
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {
@@ -26,6 +32,7 @@ public sealed record ControllerOptions
         if (Placement.SuspectAfter < ReportInterval * 2)
             problems.Add($"SuspectAfter is {Placement.SuspectAfter}; it must be at least two ReportIntervals.");
         problems.AddRange(Placement.Validate());
+        problems.AddRange(SelfRepair?.Validate() ?? []);
         return problems;
     }
 }

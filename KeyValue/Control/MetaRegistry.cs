@@ -40,6 +40,9 @@ internal sealed partial class MetaRegistry
 
     public Term Controller { get; }
 
+    /// <summary>Adds to a node of the model what the controller knows beside its rows and reports.</summary>
+    public Func<ModelNode, TimeSpan, ModelNode> Complete { private get; init; } = static (node, _) => node;
+
     public ulong Revision { get; private set; }
 
     /// <summary>The durable view of the cluster map, which is safe to send to nodes.</summary>
@@ -180,8 +183,8 @@ internal sealed partial class MetaRegistry
             Durable.IsMerged);
 
     public ClusterModel Model(TimeSpan now) => new(
-        [.. _nodes.Values.Select(node => new ModelNode(
-            node.Row.Name, node.Row.Zone, node.Row.Intent, SilentFor(node, now)))],
+        [.. _nodes.Values.Select(node => Complete(
+            new ModelNode(node.Row.Name, node.Row.Zone, node.Row.Intent, SilentFor(node, now)), now))],
         [.. _groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
 
     /// <summary>
@@ -195,12 +198,20 @@ internal sealed partial class MetaRegistry
     /// The state shown to administrators. A node that has not had time to report is not yet suspected.
     /// </summary>
     public NodeState StateOf(NodeName node, TimeSpan now) => _nodes.TryGetValue(node, out NodeEntry? entry)
-        ? new ModelNode(node, entry.Row.Zone, entry.Row.Intent, now - entry.HeardAt).StateBy(_options)
+        ? Complete(new ModelNode(node, entry.Row.Zone, entry.Row.Intent, now - entry.HeardAt), now)
+                .StateBy(_options)
         : NodeState.Removed;
 
     /// <summary>Whether a node has reported recently, even if it is draining or removed.</summary>
     public bool Reports(NodeName node, TimeSpan now) =>
         _nodes.TryGetValue(node, out NodeEntry? entry) && SilentFor(entry, now) < _options.SuspectAfter;
+
+    /// <summary>A group that has a replica on a node, and no majority of voters that report; null if there is none.
+    /// </summary>
+    public GroupDescriptor? FindWithoutMajority(NodeName node, TimeSpan now) => _groups.Values
+        .Select(entry => entry.Descriptor).FirstOrDefault(group => group.Replicas.Any(replica => replica.Node == node)
+            && group.Replicas.Where(replica => replica.Role != ReplicaRole.Learner)
+                .Sum(voter => Reports(voter.Node, now) ? 1 : -1) <= 0);
 
     /// <summary>The group's leader; null if it has none or its node has stopped reporting.</summary>
     public NodeName? LeaderOf(GroupEntry entry, TimeSpan now) =>

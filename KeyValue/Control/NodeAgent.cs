@@ -24,6 +24,8 @@ internal sealed class NodeAgent
     private Term _controller;
     private MapRevision _map;
     private TimeSpan _heardAt;
+    private TimeSpan _answeredAt;
+    private NodeName? _answeredBy;
     private TimeSpan _reportedAt = TimeSpan.MinValue / 2;
     private ulong _number;
     private ulong _acknowledged;
@@ -58,6 +60,18 @@ internal sealed class NodeAgent
             lock (_lock) return _controller;
         }
     }
+
+    /// <summary>The node that answered as the controller a moment ago; null if none did.</summary>
+    public NodeName? Controller
+    {
+        get
+        {
+            lock (_lock) return _node.Now - _answeredAt < 2 * _options.ReportInterval ? _answeredBy : null;
+        }
+    }
+
+    /// <summary>Whether a controller has answered since this node started.</summary>
+    public bool WasAnswered => ControllerTerm != Term.Zero;
 
     /// <summary>Records that a group has changed, so that the next report is sent early.</summary>
     public void NoteChange()
@@ -112,8 +126,8 @@ internal sealed class NodeAgent
             if (orders.Controller < _controller) return;
             if (orders.Controller > _controller) _map = default;
             _controller = orders.Controller;
-            _controllerNode = from;
-            _heardAt = _node.Now;
+            _answeredBy = _controllerNode = from;
+            _answeredAt = _heardAt = _node.Now;
             if (orders.Boot == _boot) _acknowledged = orders.Number;
             _node.LearnLevel(orders.Level ?? 0);
             // Apply changes only if they continue the known map without a gap.

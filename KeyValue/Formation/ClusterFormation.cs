@@ -19,15 +19,10 @@ namespace Orleans.Raft.KeyValue;
 /// record and accepts it. With <paramref name="joinsIfFormed"/>, plans are compared only until the cluster has formed;
 /// after that, a node can join regardless of its plan.
 /// </remarks>
-/// <param name="wasReplaced">
-/// Returns whether an administrator has replaced a member, which allows it to return with a different disk. Returns
-/// null while the controller's answer is pending; the member will send another hello.
-/// </param>
 internal sealed class ClusterFormation(
     NodeName self, FormationPlan plan, bool joins, bool joinsIfFormed, INodeStorage storage, INetwork network,
-    Func<Guid> newGuid, Func<FormationNode, bool?> wasReplaced, FolderGuard folders, ILogger logger)
+    Func<Guid> newGuid, IFormationHost host, FolderGuard folders, ILogger logger)
 {
-    private const int MaxJoining = 1000;
 
     private static readonly TimeSpan HelloInterval = TimeSpan.FromMilliseconds(200);
 
@@ -37,10 +32,11 @@ internal sealed class ClusterFormation(
     private readonly SortedDictionary<NodeName, (FormationPlan Plan, string Difference)> _different = [];
     private readonly TaskCompletionSource<FormationRecord> _formed =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SortedDictionary<NodeName, StoreId> _joining = [];
+    private readonly JoinRequests _joining = new();
     private FormationRecord? _record;
     private bool _recording;
     private TimeSpan _nextHello;
+    private volatile FormationDelayed? _delay;
 
     /// <summary>Completes with the record once it is durable here; fails with <see cref="FormationException"/> if this
     /// node is refused.</summary>
@@ -62,22 +58,23 @@ internal sealed class ClusterFormation(
     }
 
     /// <summary>The nodes that want to join, each with the store id from its latest hello.</summary>
-    public IReadOnlyList<FormationNode> Joining
-    {
-        get
-        {
-            lock (_lock) return [.. _joining.Select(joining => new FormationNode(joining.Key, joining.Value))];
-        }
-    }
+    public IReadOnlyList<FormationNode> Joining => _joining.Current(host.Now);
+
+    /// <summary>Why the cluster has not admitted this node yet; null if no member has said so.</summary>
+    public string? WhyNotAdmitted => _formed.Task.IsCompleted ? null : _delay?.Reason;
+
+    /// <summary>Whether the controller has said that another directory has taken this one's place.</summary>
+    public bool IsReplaced => _delay is { IsFinal: true };
+
+    /// <summary>The nodes that get this node's hellos. A node that may form a cluster speaks only to its founders.
+    /// </summary>
+    private IEnumerable<NodeName> Asked => joins || !host.MayForm ? plan.Nodes.Union(host.Contacts) : plan.Nodes;
 
     /// <summary>Adopts a new record after the cluster's members have changed.</summary>
     public void Update(FormationRecord record)
     {
-        lock (_lock)
-        {
-            _record = record;
-            foreach (FormationNode member in record.Members) _joining.Remove(member.Name);
-        }
+        lock (_lock) _record = record;
+        _joining.RemoveMembers(record.Members);
     }
 
     /// <summary>Uses the record on this node's disk, if there is one.</summary>
@@ -106,7 +103,8 @@ internal sealed class ClusterFormation(
             if (now < _nextHello || _formed.Task.IsCompleted) return;
             _nextHello = now + HelloInterval;
         }
-        SayHello(plan.Nodes.Where(peer => peer != self));
+        SayHello(Asked.Where(peer => peer != self));
+        DecideIfComplete();
     }
 
     /// <summary>Handles a formation frame. A damaged frame is logged and dropped.</summary>
@@ -123,7 +121,8 @@ internal sealed class ClusterFormation(
                 case FormationHello hello: HandleHello(hello); break;
                 case FormationDecided decided: HandleDecided(decided); break;
                 case FormationRefused refused: HandleRefused(refused); break;
-                case FolderTold told: folders.Receive(told); break;
+                case FormationDelayed delayed: HandleDelayed(delayed); break;
+                case FolderTold told: HandleTold(told); break;
                 case FolderAnswer answer: folders.Receive(answer); break;
             }
         }
@@ -143,9 +142,8 @@ internal sealed class ClusterFormation(
             return;
         }
         FormationPlan theirs = FormationPlan.Decode(hello.Plan);
-        if (!theirs.Nodes.Contains(hello.From))
-            throw new FormationException($"{hello.From} is missing from its own formation plan, which lists "
-                + $"only {string.Join(", ", theirs.Nodes)}.");
+        // Only a member can help a node that joins, and such a node has no say in how a cluster forms.
+        if (joins || !theirs.Nodes.Contains(hello.From)) return;
         // Regular hellos go only to the nodes in this node's plan. The sender is not among them but its plan names this
         // node, so answer it here.
         if (!plan.Nodes.Contains(hello.From) && theirs.Nodes.Contains(self)) SayHello([hello.From]);
@@ -201,7 +199,7 @@ internal sealed class ClusterFormation(
 
     private void AnswerWithAnotherDisk(FormationRecord record, FormationHello hello, StoreId expected)
     {
-        bool? mayJoin = wasReplaced(new FormationNode(hello.From, hello.Store));
+        bool? mayJoin = host.MayReturnEmpty(new FormationNode(hello.From, hello.Store));
         if (mayJoin == true) NoteJoining(hello);
         if (mayJoin == false)
             Refuse(hello.From, $"{hello.From} has an empty or foreign data directory (store {hello.Store}); cluster "
@@ -220,15 +218,27 @@ internal sealed class ClusterFormation(
 
     private void NoteJoining(FormationHello hello)
     {
-        lock (_lock)
-        {
-            // A node that keeps changing its name must not fill the memory.
-            if (_joining.Count < MaxJoining || _joining.ContainsKey(hello.From)) _joining[hello.From] = hello.Store;
-        }
+        var joining = new FormationNode(hello.From, hello.Store);
+        if (_joining.Note(joining, host.Now) && host.WhyNotAdmitted(joining) is { } reason)
+            Send(hello.From, new FormationDelayed(self, storage.StoreId, hello.Store, reason, IsFinal: false).Encode());
+    }
+
+    private void HandleTold(FolderTold told)
+    {
+        // Only a directory that was admitted once announces itself.
+        if (host.KnowsOtherDisk(new FormationNode(told.From, told.Store)))
+            Send(told.From, new FormationDelayed(self, storage.StoreId, told.Store, "", IsFinal: true).Encode());
+        folders.Receive(told);
+    }
+
+    private void HandleDelayed(FormationDelayed delayed)
+    {
+        if (delayed.About == storage.StoreId && _delay is not { IsFinal: true }) _delay = delayed;
     }
 
     private void DecideIfComplete()
     {
+        if (joins || !host.MayForm) return;
         FormationRecord record;
         lock (_lock)
         {
@@ -269,8 +279,8 @@ internal sealed class ClusterFormation(
 
     private void HandleRefused(FormationRefused refused)
     {
-        // Ignore refusals from nodes that are not in this node's plan.
-        if (!plan.Nodes.Contains(refused.From)) return;
+        // Ignore refusals from nodes that this node has not asked.
+        if (!Asked.Contains(refused.From)) return;
         lock (_lock)
         {
             if (_record is not null)

@@ -31,6 +31,7 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
             FolderTold => 4,
             FolderAnswer => 5,
             FolderExpelled => 6,
+            FormationDelayed => 7,
             _ => 0,
         }));
         writer.Write(From.Value);
@@ -50,6 +51,11 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
                 writer.Write(answer.IsOlder);
                 break;
             case FolderExpelled expelled: writer.Write(expelled.Expelled.Value.ToByteArray()); break;
+            case FormationDelayed delayed:
+                writer.Write(delayed.About.Value.ToByteArray());
+                writer.Write(delayed.Reason);
+                writer.Write(delayed.IsFinal);
+                break;
             default: throw new InvalidOperationException($"{GetType().Name} has no encoding.");
         }
         writer.Flush();
@@ -85,6 +91,8 @@ internal abstract record FormationMessage(NodeName From, StoreId Store)
             5 => new FolderAnswer(from, store, reader.ReadUInt64(), reader.ReadUInt64(),
                 FormationCodec.ReadFlag(reader)),
             6 => new FolderExpelled(from, store, new StoreId(FormationCodec.ReadGuid(reader))),
+            7 => new FormationDelayed(from, store, new StoreId(FormationCodec.ReadGuid(reader)),
+                FormationCodec.ReadText(reader), FormationCodec.ReadFlag(reader)),
             _ => throw new InvalidDataException($"it is a message of unknown kind {kind}"),
         };
         FormationCodec.RequireEnd(reader);
@@ -100,6 +108,11 @@ internal sealed record FormationDecided(NodeName From, StoreId Store, byte[] Rec
 
 /// <summary>"You cannot join this cluster, for this reason."</summary>
 internal sealed record FormationRefused(NodeName From, StoreId Store, string Reason) : FormationMessage(From, Store);
+
+/// <summary>"Your directory is not admitted yet, for this reason." Nodes before version 0.3.0 drop this.</summary>
+/// <param name="IsFinal">Another directory has taken its place, so it never will be.</param>
+internal sealed record FormationDelayed(NodeName From, StoreId Store, StoreId About, string Reason, bool IsFinal)
+    : FormationMessage(From, Store);
 
 /// <summary>"This is the history of my data directory: each opening, and how much was written."</summary>
 internal sealed record FolderTold(NodeName From, StoreId Store, FolderHistory Folder) : FormationMessage(From, Store);

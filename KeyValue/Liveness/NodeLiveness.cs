@@ -86,6 +86,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer is { WasAlive: true, IsSuspected: false };
     }
 
+    /// <summary>Whether a node has said that it is alive since this one started.</summary>
+    public bool HasEverHeard(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.WasAlive;
+    }
+
     public bool IsSuspected(NodeName node)
     {
         lock (_lock) return Of(node).IsSuspected;

@@ -44,7 +44,10 @@ public static class ClusterView
             replicas.AddRange(known.Select(r => r.Status).OrderBy(r => r.Node));
             members.Add(new GroupReplicas(descriptor, [.. known.Select(r => r.Status)]));
         }
-        NodeStatus[] nodes = [.. views.Select(v => v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0))];
+        NodeStatus[] nodes = [.. views.Select(v => (v.Status ?? new NodeStatus(v.Name, IsUp: false, 0, 0, 0)) with
+        {
+            Store = formation.TryGetStore(v.Name, out StoreId store) ? store : null,
+        })];
         return new ClusterStatus(groups, replicas, CenterClocks(nodes)) { Members = members };
     }
 

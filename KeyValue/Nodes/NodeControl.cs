@@ -45,7 +45,14 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         _sender = new BoundedSender(host.Network, MaxFramesOnTheirWay);
         _stepSender = new BoundedSender(host.Network, MaxStepFramesOnTheirWay);
         _resolver = new TransactionResolver(host, this, options.Time);
-        Controller = new ClusterController(this, controller, options.Logger) { Shortages = host.Space.Shortages };
+        Controller = new ClusterController(this, controller, options.Logger)
+        {
+            Shortages = host.Space.Shortages,
+            Notices = controller.SelfRepair is { } repair
+                ? new NoticeBoard(host.Name, controller, repair, host.Liveness, options.Signs, options.Faults)
+                : null,
+        };
+        LifeCycle = controller.SelfRepair is null ? null : new NodeLifeCycle(host, this, controller);
         Agent = new NodeAgent(this, controller, options.Logger, boot);
         _courier = new MergeCourier(this);
         Returning = new ReturningNodes(Agent, FindNode);
@@ -56,6 +63,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     public NodeAgent Agent { get; }
 
     public ReturningNodes Returning { get; }
+
+    /// <summary>Null unless <see cref="ControllerOptions.SelfRepair"/> is set.</summary>
+    public NodeLifeCycle? LifeCycle { get; }
 
     public NodeName Name => _host.Name;
 
@@ -82,6 +92,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Controller.Tick(now);
         Agent.Tick(now);
         _courier.Tick(now);
+        LifeCycle?.Tick(now);
         RecordIfNews();
     }
 
@@ -162,6 +173,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             });
             return;
         }
+        if (message is NodeNotice or Outlook && !_host.Liveness.HasThirdRelease(to)) return;
         if (_host.Directory.StoreOf(to) is { } store) Send(to, store, message);
         if (message is NodeReport report) ReportToIntroduced(to, report);
     }
@@ -170,7 +182,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     {
         byte[] frame =
             ControlFrame.Encode(new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store), message);
-        bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage;
+        bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage
+            or NodeNotice or Outlook;
         (isSideTraffic ? _stepSender : _sender).TrySend(to, frame);
     }
 
@@ -426,6 +439,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             case StepsReply reply: _resolver.Receive(reply); break;
             case Dismissal dismissal: Agent.Receive(from, dismissal); break;
             case SpaceNotice notice: _host.Space.Shortages.Note(from, notice.State, Now); break;
+            case NodeNotice notice: Controller.Receive(from, notice); break;
+            case Outlook outlook: LifeCycle?.Receive(outlook); break;
             case RecoveryMessage recovery: Start(() => _host.Recovery.TakeAsync(from, recovery)); break;
         }
     }

@@ -38,7 +38,7 @@ public sealed partial class StoreNode : IAsyncDisposable
             options.Logger, () => Now, NextRandom);
         Folders.Refused += StopReplicas;
         _formation = new ClusterFormation(options.Name, plan, options.Joins, options.JoinsIfFormed, storage,
-            network, _random.NextGuid, WasReplaced, Folders, options.Logger);
+            network, _random.NextGuid, this, Folders, options.Logger);
         _cluster = new ClusterRecord(this, _formation, network, _lock);
         _replicas = new OwnReplicas(this, options, _cluster, _lock);
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
@@ -337,14 +337,6 @@ public sealed partial class StoreNode : IAsyncDisposable
     internal void NoteGroupChanged() => _control?.NoteGroupChanged();
 
     internal ulong NextRandom() => _random.Next();
-
-    /// <summary>
-    /// Whether a known node that returns with a different disk was replaced by an administrator; null if that is not
-    /// known yet. See <see cref="ReturningNodes"/>. Always false without a controller, since nodes cannot be replaced
-    /// then.
-    /// </summary>
-    private bool? WasReplaced(FormationNode returning) =>
-        _options.Controller is null ? false : _control?.Returning.WasReplaced(returning, Now);
 
     private async Task WatchFormationAsync(bool isNewFolder)
     {

@@ -28,6 +28,18 @@ public sealed record StoreNodeOptions
     public bool JoinsIfFormed { get; init; }
 
     /// <summary>
+    /// Tells whether the host has made sure that no cluster exists yet. Until then the node forms none, and asks to
+    /// join one. Null if a cluster forms as soon as all <see cref="Nodes"/> are up and empty.
+    /// </summary>
+    public Func<bool>? MayForm { get; init; }
+
+    /// <summary>Returns further nodes that may admit this one, since all <see cref="Nodes"/> may be gone.</summary>
+    public Func<IEnumerable<NodeName>>? Contacts { get; init; }
+
+    /// <summary>Returns what the host knows about a node that does not answer. It must not wait.</summary>
+    public Func<NodeName, NodeSigns>? Signs { get; init; }
+
+    /// <summary>
     /// Called for each new replica that the host must open with
     /// <see cref="StoreNode.OpenReplicaAsync(GroupId, TaskScheduler)"/>. It runs on any thread and should only queue
     /// the work. Replicas that exist when the cluster has formed are listed in <see cref="StoreNode.OwnGroups"/>

@@ -31,14 +31,30 @@ public enum NodeIntent : byte
 public sealed record ModelNode(
     NodeName Name, string Zone = "", NodeIntent Intent = NodeIntent.Member, TimeSpan SilentFor = default)
 {
-    /// <summary>Whether its disk has room for further replicas.</summary>
+    /// <summary>Whether its disk and memory have room for further replicas.</summary>
     internal SpaceState Space { get; init; }
+
+    /// <summary>How long ago the node first said that it is stopping; null if it has not.</summary>
+    internal TimeSpan? StoppingFor { get; init; }
+
+    /// <summary>Whether the node joined with an empty disk and is not ready yet.</summary>
+    internal bool IsNew { get; init; }
+
+    /// <summary>Whether its liveness frames have ceased, which shows a failure sooner than its reports do.</summary>
+    internal bool IsUnheard { get; init; }
+
+    /// <summary>Replaces <see cref="PlacementOptions.GoneAfter"/> if there are signs that the node will not return.
+    /// </summary>
+    internal TimeSpan? GoneAfter { get; init; }
+
+    /// <summary>The silence after which the node is removed, once no group needs it; null for never.</summary>
+    internal TimeSpan? ForgetAfter { get; init; }
 
     public NodeState StateBy(PlacementOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (Intent == NodeIntent.Removed) return NodeState.Removed;
-        if (SilentFor >= options.GoneAfter) return NodeState.Gone;
+        if (SilentFor >= (GoneAfter ?? options.GoneAfter)) return NodeState.Gone;
         if (Intent == NodeIntent.Draining) return NodeState.Draining;
         return SilentFor >= options.SuspectAfter ? NodeState.Suspect : NodeState.Up;
     }

@@ -8,6 +8,10 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class GroupRepair(PlacementRound round)
 {
+    /// <summary>A stopping node has only seconds, so this many times the usual number of its replicas move at once.
+    /// </summary>
+    private const int RescueHaste = 4;
+
     private bool _needsMove;
 
     /// <summary>
@@ -42,6 +46,7 @@ internal sealed class GroupRepair(PlacementRound round)
             : there is not null ? null
             : round.Node(move.To).State is not (NodeState.Up or NodeState.Suspect)
             ? $"{move.To} is {Word(round.Node(move.To).State)}"
+            : round.Node(move.To).IsStopping ? $"{move.To} is stopping"
             : isGone && move.From is not null ? $"{move.From} holds no replica any more"
             : null;
         if (problem is null) return false;
@@ -61,6 +66,11 @@ internal sealed class GroupRepair(PlacementRound round)
         {
             round.Take(new RemoveReplicaDecision(
                 group.Group, version, learner.Id, $"its node {learner.Node} is {Word(state)}"));
+        }
+        else if (round.Node(learner.Node).IsStopping && round.Targets.Count > 0)
+        {
+            round.Take(new RemoveReplicaDecision(
+                group.Group, version, learner.Id, $"its node {learner.Node} is stopping"));
         }
         else if (leaving is null && voters.Length >= round.Options.ReplicaCount)
         {
@@ -117,6 +127,11 @@ internal sealed class GroupRepair(PlacementRound round)
     {
         ReplicaPlacement[] voters = PlacementRound.Voters(group);
         if (voters.Length > round.Options.ReplicaCount) RemoveSurplus(group, voters);
+        else if (round.Stopping.Any() && new StopRisk(round, group).Rescue is { } stopping)
+        {
+            NodeName from = (Worst(voters) is { } lost && !round.IsAlive(group, lost) ? lost : stopping).Node;
+            StartMove(group, from, $"it would lose its majority when {stopping.Node} stops", RescueHaste);
+        }
         else if (Worst(voters) is { } bad)
         {
             if (!StartMove(group, bad.Node, $"{bad.Node} is {Word(round.Node(bad.Node).State)}"))
@@ -132,13 +147,13 @@ internal sealed class GroupRepair(PlacementRound round)
     /// Starts a move. Returns false if no node can take the replica. If too many moves are under way, the move is
     /// postponed and the result is still true.
     /// </summary>
-    private bool StartMove(ModelGroup group, NodeName? from, string reason)
+    private bool StartMove(ModelGroup group, NodeName? from, string reason, int haste = 1)
     {
         if (round.FindPlace(group, from) is not { } best) return false;
         _needsMove = true;
         int zones = round.ZonesWith(group, from, best.Name);
         RoundNode? free = round.Targets
-            .Where(node => !PlacementRound.HasMemberOn(group, node.Name) && round.HasRoom(group, node)
+            .Where(node => !PlacementRound.HasMemberOn(group, node.Name) && round.HasRoom(group, node, haste)
                 && round.ZonesWith(group, from, node.Name) == zones)
             .OrderBy(node => node.Name == group.GaveUpOn).ThenBy(node => node.LacksMemory)
             .ThenBy(node => node.Replicas).ThenBy(node => node.Bytes).ThenBy(node => node.Name).FirstOrDefault();
@@ -153,6 +168,8 @@ internal sealed class GroupRepair(PlacementRound round)
     private void RemoveLost(ModelGroup group, ReplicaPlacement[] voters, ReplicaPlacement lost)
     {
         if (round.Node(lost.Node) is not { State: NodeState.Removed, IsAlive: false }) return;
+        // A single voter would be the only copy, and could acknowledge writes alone.
+        if (voters.Length <= 2) return;
         if (!round.HasMajority(group, [.. voters.Where(voter => voter != lost)])) return;
         round.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, lost.Id,
             $"{lost.Node} is removed, and there is no other place"));
@@ -209,7 +226,7 @@ internal sealed class GroupRepair(PlacementRound round)
     private RoundNode? Heir(ModelGroup group, NodeName old) => group.Descriptor.Replicas
         .Where(r => r.Node != old && r.Role == ReplicaRole.Voter && PlacementRound.IsCaughtUp(group, r)
             && round.IsAlive(group, r))
-        .Select(r => round.Node(r.Node)).Where(node => node.State == NodeState.Up)
+        .Select(r => round.Node(r.Node)).Where(node => node.IsTarget)
         .OrderBy(node => node.Leaders).ThenBy(node => node.Name).FirstOrDefault();
 
     private static ReplicaPlacement? On(ModelGroup group, NodeName node)

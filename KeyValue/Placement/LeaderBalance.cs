@@ -60,7 +60,7 @@ internal sealed class LeaderBalance
             foreach (ReplicaPlacement replica in group.Descriptor.Replicas)
             {
                 if (replica.Node == leader || replica.Role != ReplicaRole.Voter
-                    || _round.Node(replica.Node).State != NodeState.Up
+                    || !_round.Node(replica.Node).IsTarget
                     || !PlacementRound.IsCaughtUp(group, replica) || !_round.IsAlive(group, replica))
                     continue;
                 if (!steps.TryGetValue(leader, out SortedDictionary<NodeName, ModelGroup>? from))

@@ -22,6 +22,8 @@ public static class PlacementController
         var round = new PlacementRound(model, options);
         var repair = new GroupRepair(round);
         bool needsRepair = repair.Run();
+        // Any other change could delay the stop.
+        if (round.Stopping.Any()) return round.Decisions;
         new SizeSplits(round).Run();
         if (model.IsBalanceOn && !needsRepair) new SmallMerges(round).Run();
         // Balancing while replicas are being replaced would move some of them twice.

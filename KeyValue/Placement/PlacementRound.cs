@@ -19,7 +19,7 @@ internal sealed class PlacementRound
             _nodes[node.Name] = new RoundNode(node, node.StateBy(options), node.SilentFor < options.SuspectAfter);
         Groups = [.. model.Groups.OrderBy(group => group.Group)];
         foreach (ModelGroup group in Groups) Count(group);
-        Targets = [.. _nodes.Values.Where(node => node.State == NodeState.Up).OrderBy(node => node.Name)];
+        Targets = [.. _nodes.Values.Where(node => node.IsTarget).OrderBy(node => node.Name)];
     }
 
     public PlacementOptions Options { get; }
@@ -29,6 +29,9 @@ internal sealed class PlacementRound
 
     /// <summary>The nodes that may get replicas or leaders, sorted by name.</summary>
     public IReadOnlyList<RoundNode> Targets { get; }
+
+    /// <summary>The running nodes that have said that they are stopping.</summary>
+    public IEnumerable<RoundNode> Stopping => _nodes.Values.Where(node => node.IsStopping && node.IsHeard);
 
     public IReadOnlyList<Decision> Decisions => _decisions;
 
@@ -131,9 +134,10 @@ internal sealed class PlacementRound
     /// <summary>
     /// Whether a move to the given node can start now: its disk is not full, and no limit on moves is reached.
     /// </summary>
-    public bool HasRoom(ModelGroup group, RoundNode to) =>
-        HasFreeMove && !to.IsFull && to.Moves < Options.MaxMovesPerNode
-        && (group.Leader is not { } leader || Node(leader).Moves < Options.MaxMovesPerNode);
+    /// <param name="haste">Multiplies the limits.</param>
+    public bool HasRoom(ModelGroup group, RoundNode to, int haste = 1) =>
+        _moves < (long)haste * Options.MaxMoves && !to.IsFull && to.Moves < (long)haste * Options.MaxMovesPerNode
+        && (group.Leader is not { } leader || Node(leader).Moves < (long)haste * Options.MaxMovesPerNode);
 
     /// <summary>Records a decision without adjusting the nodes' counts.</summary>
     public void Take(Decision decision)
@@ -220,6 +224,16 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
     public NodeState State { get; } = state;
 
     public bool IsAlive { get; } = isAlive;
+
+    public ModelNode Model => node;
+
+    public bool IsStopping => node.StoppingFor is not null;
+
+    /// <summary>Whether nothing at all suggests that the node is down.</summary>
+    public bool IsHeard => IsAlive && !node.IsUnheard;
+
+    /// <summary>Whether the node may get replicas and leaders.</summary>
+    public bool IsTarget => State == NodeState.Up && !IsStopping;
 
     public int Replicas { get; private set; }
 

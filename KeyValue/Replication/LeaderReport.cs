@@ -25,6 +25,10 @@ internal sealed class LeaderReport(Replica replica)
     private double _loadPerSecond;
     private (TimeSpan At, long Writes, long Reads) _rateStart;
 
+    // The members that were present when the group fell silent. They were not expected to answer until it woke.
+    private readonly HashSet<ReplicaId> _rested = [];
+    private TimeSpan? _wokeAt;
+
     /// <summary>
     /// A recent report on the group; null unless this replica leads and has applied an entry of its own term.
     /// </summary>
@@ -82,13 +86,18 @@ internal sealed class LeaderReport(Replica replica)
         GroupState state = replica.State;
         Measure(now);
         var members = new List<ModelMember>();
+        _wokeAt = core.IsSilent ? null : _wokeAt ?? now;
+        if (core.IsSilent || _current?.Term != core.Term) _rested.Clear();
         foreach (Member member in core.Configuration.Members)
         {
             if (core.GetProgress(member.Id) is not { } progress) continue;
             // A member that agreed to fall silent has the whole log and is not expected to answer.
-            members.Add(core.IsSilent && !progress.IsAbsent
-                ? new ModelMember(member.Id, IsCaughtUp: true, SilentFor: TimeSpan.Zero)
-                : new ModelMember(member.Id, progress.IsCaughtUp, now - progress.LastHeard));
+            if (core.IsSilent && !progress.IsAbsent) _rested.Add(member.Id);
+            TimeSpan heardAt = _rested.Contains(member.Id) && !(progress.LastHeard > _wokeAt)
+                ? _wokeAt ?? now
+                : progress.LastHeard;
+            members.Add(new ModelMember(member.Id, (core.IsSilent && !progress.IsAbsent) || progress.IsCaughtUp,
+                now - heardAt));
         }
         ReadOnlyMemory<byte>? middle = _loadPerSecond > replica.Host.SplitOperationsPerSecond ? FindSplitKey() : null;
         return new GroupReport(state.Descriptor, core.Term, state.KeyValueBytes, state.KeyCount, _operationsPerSecond,

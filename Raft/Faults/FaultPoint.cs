@@ -478,4 +478,28 @@ internal enum FaultPoint
     /// leaders had accepted at one moment, and no partial transaction.
     /// </summary>
     BackupDropsPreparedWrites,
+
+    /// <summary>
+    /// The controller lets a node stop without counting the other nodes that are stopping. Breaks: a node stops only
+    /// when its groups keep a majority, or cannot be helped.
+    /// </summary>
+    StopIgnoresOtherStops,
+
+    /// <summary>
+    /// A new node is ready before it has the replicas that groups lack. Breaks: a new node is ready only when it holds
+    /// the replicas that it is about to get.
+    /// </summary>
+    ReadyBeforeFilled,
+
+    /// <summary>
+    /// A node with an empty disk forms a cluster although its host knows of one. Breaks: no node forms a second cluster
+    /// beside one that has data.
+    /// </summary>
+    EmptyNodeFormsAnew,
+
+    /// <summary>
+    /// The controller keeps waiting for a node that said that it stops. Breaks: the replicas of a node that is gone are
+    /// rebuilt without an administrator.
+    /// </summary>
+    StoppedNodeAwaitedForEver,
 }

@@ -21,14 +21,16 @@ internal sealed class SeedGroup : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private Task _joining = Task.CompletedTask;
     private bool _isDisposed;
+    private bool _isStopping;
 
     /// <param name="own">Null if this silo is not a seed.</param>
+    /// <param name="shared">A name whose addresses count as listed too; null if there is none.</param>
     public SeedGroup(string clusterId, IReadOnlyList<HostAddress> seeds, SeedSettings? own, ILogger logger,
-        ClusterTls? tls = null)
+        ClusterTls? tls = null, SharedName? shared = null)
     {
         _own = own;
         _logger = logger;
-        Links = new SeedLinks(clusterId, seeds, keepsGroup: true, tls);
+        Links = new SeedLinks(clusterId, seeds, keepsGroup: true, tls) { Shared = shared, Epoch = own?.Epoch };
         Store = SeedConnection.CreateClient(Links);
         if (own is null) return;
         _node = new SeedNode(own, Links, logger);
@@ -48,6 +50,12 @@ internal sealed class SeedGroup : IAsyncDisposable
 
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
+
+    /// <summary>Whether this silo is a seed that was no member of the group when it started.</summary>
+    public bool IsNew => _node is { IsNew: true };
+
+    /// <summary>How many seeds have a replica of the table, whether they answer or not.</summary>
+    public int ReplicaCount => Links.Members.Select(seed => seed.Hello.Replicas?.Length ?? 0).DefaultIfEmpty().Max();
 
     /// <summary>
     /// Whether this silo cannot proceed until more seeds are started. A seed that merely does not answer is not
@@ -80,12 +88,13 @@ internal sealed class SeedGroup : IAsyncDisposable
         Links.Start(_node is null ? null : _node.Introduce);
         await Task.WhenAny(Task.WhenAll(Links.Listed.Select(link => link.Tried)),
             Task.Delay(SurveyLimit, cancellationToken));
-        long noticed = TimeProvider.System.GetTimestamp();
+        long started = TimeProvider.System.GetTimestamp(), noticed = started;
         while (true)
         {
             bool hasHeardEnough = HasHeardEnough;
             RequireOneCluster();
-            if (_node is { IsOpen: false } && ChooseNodes(_node) is { } nodes) await _node.OpenAsync(nodes);
+            if (_node is { IsOpen: false } && await ChooseNodesAsync(_node, started) is { } nodes)
+                await _node.OpenAsync(nodes);
             if (Failure is { } failure) throw new FormationException(failure);
             if (hasHeardEnough && Links.Members.Count > 0 && _node is not { IsOpen: true, Record: null }) return;
             if (TimeProvider.System.GetElapsedTime(noticed) >= NoticePeriod)
@@ -116,6 +125,8 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (Links.Listed.Any(link => !IsOwn(link)
             && (link.Contact is not { } seed || Links.WhyForeign(seed.Hello) is not null)))
             SeedLog.Waiting(_logger, role, Links.Describe());
+        else if (_node is { IsOpen: false, Agreement.Obstacle: { Length: > 0 } obstacle } && Links.Members.Count == 0)
+            SeedLog.Founding(_logger, obstacle);
         else if (missing.Length > 0)
             SeedLog.Waiting(_logger, role, $"These seeds of the cluster do not answer: {string.Join(", ", missing)}.");
         else SeedLog.WaitingForLeader(_logger);
@@ -123,6 +134,24 @@ internal sealed class SeedGroup : IAsyncDisposable
         // A lone seed can be slow to answer itself.
         bool IsOwn(SeedLink link) => Links.Listed.Count == 1 && link.Address == _own?.Address;
     }
+
+    /// <summary>
+    /// Waits until the table keeps its majority without this seed, and warns if it does not. A second call does
+    /// nothing.
+    /// </summary>
+    public async Task AgreeToStopAsync(TimeSpan limit, CancellationToken cancellationToken)
+    {
+        if (Interlocked.Exchange(ref _isStopping, true)) return;
+        if (_node is not null && await _node.AgreeToStopAsync(limit, cancellationToken) is { } left)
+            SeedLog.LeavesBehind(_logger, left);
+    }
+
+    /// <summary>Lets the group forget the seeds of silos that the store has forgotten.</summary>
+    public void ForgetWith(Func<string, bool> isForgotten) => _node?.IsForgotten = isForgotten;
+
+    /// <summary>Whether a silo has a replica of the table, even if it does not answer.</summary>
+    public bool HasReplicaOn(string silo) => Links.Members.Any(seed =>
+        (seed.Hello.Replicas ?? seed.Hello.Members).Any(node => SeedNames.SiloOf(node) == silo));
 
     public Task HandOverAsync() => _node?.HandOverAsync() ?? Task.CompletedTask;
 
@@ -141,7 +170,7 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// Chooses the nodes with which this seed forms a group, or through which it joins one; null if the seed's node
     /// must not be opened yet.
     /// </summary>
-    private string[]? ChooseNodes(SeedNode node)
+    private async Task<string[]?> ChooseNodesAsync(SeedNode node, long started)
     {
         if (node.Record is not null) return [];
         // The group may have admitted this node in an earlier run that ended before the node heard of it.
@@ -151,7 +180,12 @@ internal sealed class SeedGroup : IAsyncDisposable
                 : null;
         SeedContact?[] listed = [.. Links.Listed.Select(link => link.Contact)];
         if (!listed.All(seed => seed is { Hello.Group: null } && Links.WhyForeign(seed.Hello) is null)) return null;
-        string[] founders = [.. listed.Select(seed => seed!.Node).Distinct()];
+        // Seeds that are not listed may hold the table. They keep calling the listed addresses.
+        if (Links.KnowsGroup || TimeProvider.System.GetElapsedTime(started) < _own!.ListenFirst) return null;
+        string[]? founders = Links.Shared is null
+            ? [.. listed.Select(seed => seed!.Node).Distinct()]
+            : await node.Agreement.AgreeAsync();
+        if (founders is null) return null;
         if (founders.GroupBy(SeedNames.SiloOf).FirstOrDefault(silo => silo.Count() > 1) is { } twice)
             throw new FormationException($"Two seeds are named {twice.Key}. Give each silo its own OrleansRaft:Name.");
         return founders.Contains(node.Name) ? founders : null;
@@ -164,6 +198,10 @@ internal sealed class SeedGroup : IAsyncDisposable
         if (others.FirstOrDefault(hello => hello.Node == _node?.Name) is { } twin)
             throw new FormationException($"The seed at {twin.Address} runs on this silo's data directory, or on a copy "
                 + "of it. Give each silo its own directory.");
+        if (others.FirstOrDefault(hello => hello.Epoch > _own?.Epoch && hello.Group is not null
+            && hello.ClusterId == Links.ClusterId && Links.WhyForeign(hello) is not null) is { } later)
+            throw new FormationException($"The seed at {later.Address} has begun a new membership table. Set " +
+                $"OrleansRaft:SeedEpoch to {later.Epoch} on this silo too.");
         // One seed that is set up wrongly must not keep the others from starting.
         if (_node?.Record?.Members.Count > 1) return;
         SeedHello[] formed = [.. others.Where(hello => hello.Group is not null)];

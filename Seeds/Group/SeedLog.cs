@@ -11,6 +11,12 @@ internal static partial class SeedLog
     [LoggerMessage(154, LogLevel.Information, "All seeds answer. This silo waits until their group has a leader.")]
     public static partial void WaitingForLeader(ILogger logger);
 
+    [LoggerMessage(155, LogLevel.Warning, "This silo waits for its cluster. {Obstacle}")]
+    public static partial void Founding(ILogger logger, string obstacle);
+
+    [LoggerMessage(156, LogLevel.Warning, "This seed stops with its data valid. In the seeds' group, {What}.")]
+    public static partial void LeavesBehind(ILogger logger, string what);
+
     [LoggerMessage(151, LogLevel.Critical, "This silo has stopped working as a seed: {Why}")]
     public static partial void Failed(ILogger logger, Exception failure, string why);
 

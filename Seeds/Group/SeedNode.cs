@@ -31,9 +31,18 @@ internal sealed class SeedNode : IAsyncDisposable
         _links = links;
         _logger = logger;
         Name = SeedNames.Choose(settings.Directory, settings.SiloName);
+        Agreement = new FounderAgreement(settings, Name, links);
     }
 
     public string Name { get; }
+
+    public FounderAgreement Agreement { get; }
+
+    /// <inheritdoc cref="SeedGroup.ForgetWith"/>
+    public Func<string, bool>? IsForgotten { get; set; }
+
+    /// <summary>Whether this node was no member when it was loaded.</summary>
+    public bool IsNew => _stored is null;
 
     public bool IsOpen => _store is not null;
 
@@ -57,6 +66,7 @@ internal sealed class SeedNode : IAsyncDisposable
         // soon as they hear it, so it must survive a restart.
         await disk.CreateDirectoryAsync("");
         if (await NodeStorage.FindFormationAsync(disk) is { } record) _stored = FormationRecord.Decode(record);
+        await Agreement.LoadAsync();
     }
 
     /// <summary>Starts the node. If it is one of <paramref name="nodes"/>, it forms a new group with them; otherwise it
@@ -76,7 +86,13 @@ internal sealed class SeedNode : IAsyncDisposable
         FormationRecord? record = Record;
         return new SeedHello(_links.ClusterId, record?.Cluster.Value, Name,
             [.. (record?.Members ?? []).Select(member => member.Name.Value)],
-            VotesIn(SeedConnection.Group) && VotesIn(GroupId.Meta), addresses);
+            VotesIn(SeedConnection.Group) && VotesIn(GroupId.Meta), addresses)
+        {
+            Replicas = [.. (_store?.Replicas ?? []).Where(replica => replica is { StopReason: null, Leader: not null })
+                .SelectMany(replica => replica.Descriptor.Replicas).Select(place => place.Node.Value).Distinct()],
+            Epoch = _settings.Epoch,
+            Founders = record is null ? Agreement.Promise : null,
+        };
     }
 
     public void Receive(ReadOnlySpan<byte> frame) => _store?.Receive(frame);
@@ -84,6 +100,10 @@ internal sealed class SeedNode : IAsyncDisposable
     public Task<GroupReply> ExecuteAsync(GroupRequest request) =>
         _store?.Find(SeedConnection.Group)?.ExecuteAsync(request)
             ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+
+    /// <inheritdoc cref="StoreNode.AgreeToStopAsync"/>
+    public Task<string?> AgreeToStopAsync(TimeSpan limit, CancellationToken cancellationToken) =>
+        Formed?.AgreeToStopAsync(limit, cancellationToken) ?? Task.FromResult<string?>(null);
 
     /// <summary>Lets another seed lead, so that nobody waits for an election after this one has stopped.</summary>
     public async Task HandOverAsync()
@@ -109,6 +129,14 @@ internal sealed class SeedNode : IAsyncDisposable
 
     private bool VotesIn(GroupId group) => _store?.Find(group) is { StopReason: null, Leader: not null } replica
         && replica.Descriptor.Replicas.Any(place => place.Id == replica.Id && place.Role == ReplicaRole.Voter);
+
+    /// <summary>A seed is forgotten only with its silo, or when that silo has become another seed.</summary>
+    private NodeSigns SignsOf(NodeName node)
+    {
+        string silo = SeedNames.SiloOf(node.Value);
+        return _links.Members.Any(seed => seed.Node != node.Value && SeedNames.SiloOf(seed.Node) == silo)
+            || IsForgotten?.Invoke(silo) == true ? NodeSigns.Replaced : NodeSigns.None;
+    }
 
     private async Task RunAsync(StoreNode store)
     {
@@ -141,11 +169,14 @@ internal sealed class SeedNode : IAsyncDisposable
         Nodes = [.. nodes.Select(node => new NodeName(node))],
         Joins = !nodes.Contains(Name),
         JoinsIfFormed = true,
+        Contacts = () => _links.Members.Select(seed => new NodeName(seed.Node)),
+        Signs = SignsOf,
         Groups = 1,
         ReplicationFactor = _settings.Replicas,
         Controller = new ControllerOptions
         {
             IsBalanceOn = false,
+            SelfRepair = new SelfRepairOptions { ForgetAfter = null },
             ReportInterval = _settings.GoneAfter / 20,
             DecisionInterval = _settings.GoneAfter / 20,
             Placement = new PlacementOptions

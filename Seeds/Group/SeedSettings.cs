@@ -12,4 +12,12 @@ internal sealed record SeedSettings(
 {
     /// <summary>After a seed has been silent for this long, a spare takes its replica.</summary>
     public TimeSpan GoneAfter { get; init; } = TimeSpan.FromSeconds(10);
+
+    public int Epoch { get; init; }
+
+    /// <summary>How many of the seeds behind a shared name form a new group; null if they must not form one.</summary>
+    public int? FirstSilos { get; init; }
+
+    /// <summary>How long a new seed listens for the members of an existing group before it forms one.</summary>
+    public TimeSpan ListenFirst { get; init; }
 }

@@ -17,6 +17,18 @@ internal sealed record SeedHello(string ClusterId, Guid? Group, string? Node, st
     [JsonIgnore]
     public string? Address => Node is null ? null : Addresses.GetValueOrDefault(Node);
 
+    /// <summary>The nodes that have a replica in the group. This and the rest are new in version 0.3.0.</summary>
+    public string[]? Replicas { get; init; }
+
+    /// <summary>How often the sender's group was formed anew.</summary>
+    public int? Epoch { get; init; }
+
+    /// <summary>
+    /// The only nodes with which the sender will ever form a group; see <c>FounderAgreement</c>. Empty while it is
+    /// choosing them, and null before.
+    /// </summary>
+    public string[]? Founders { get; init; }
+
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, HelloJson.Default.SeedHello);
 
     /// <exception cref="InvalidDataException">The bytes are not a hello.</exception>
@@ -25,7 +37,8 @@ internal sealed record SeedHello(string ClusterId, Guid? Group, string? Node, st
         try
         {
             SeedHello? hello = JsonSerializer.Deserialize(bytes.Span, HelloJson.Default.SeedHello);
-            return hello is not null && (hello.Node is null || hello.Address is not null)
+            return hello is not null && hello.Replicas?.Contains(null) != true && hello.Founders?.Contains(null) != true
+                && (hello.Node is null || hello.Address is not null)
                 && hello.Addresses.Values.All(address => address is not null && HostAddress.Parse(address) is not null)
                 ? hello
                 : throw new InvalidDataException("its hello message has no valid address");

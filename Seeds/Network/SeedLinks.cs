@@ -15,19 +15,44 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
 {
     private const int MaxLearned = 256;
 
+    private static readonly TimeSpan QuickResolvePeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ResolvePeriod = TimeSpan.FromSeconds(5);
+
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<string, SeedLink> _learned = [];
     private readonly List<Task> _runs = [];
     private Func<SeedHello>? _introduce;
     private Guid? _group;
+    private readonly SeedLink[] _fixed = [.. seeds.Distinct().Select(seed => new SeedLink(seed, tls))];
+
+    // The links to the addresses behind the shared name. The array is never modified, only replaced.
+    private volatile SeedLink[] _found = [];
 
     public string ClusterId => clusterId;
 
     public ClusterTls? Tls => tls;
 
+    /// <summary>If set, every address that this name has at the moment counts as listed.</summary>
+    public SharedName? Shared { get; init; }
+
+    /// <summary>This seed's epoch; null if this process is not a seed.</summary>
+    public int? Epoch { get; init; }
+
     /// <summary>The links to the seeds on the list.</summary>
-    public IReadOnlyList<SeedLink> Listed { get; } = [.. seeds.Distinct().Select(seed => new SeedLink(seed, tls))];
+    public IReadOnlyList<SeedLink> Listed => _found is { Length: > 0 } found ? [.. _fixed, .. found] : _fixed;
+
+    /// <summary>Whether the shared name has any address.</summary>
+    public bool IsResolved => _found.Length > 0;
+
+    /// <summary>Whether any seed has said that a group exists, even one that does not answer now.</summary>
+    public bool KnowsGroup
+    {
+        get
+        {
+            lock (_lock) return _group is not null;
+        }
+    }
 
     /// <summary>The seeds of this cluster that answer, sorted by name.</summary>
     public IReadOnlyList<SeedContact> Contacts
@@ -69,6 +94,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
             _introduce = introduce ?? (() => new SeedHello(clusterId, null, null, [], false, []));
             _group = group;
             foreach (SeedLink link in Listed) Run(link);
+            if (Shared is { } shared) _runs.Add(Task.Run(() => FollowAsync(shared)));
         }
     }
 
@@ -78,6 +104,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         if (hello.ClusterId != clusterId) return $"its ClusterId is '{hello.ClusterId}', not '{clusterId}'";
         lock (_lock)
         {
+            if (_group is null && hello.Group is not null && hello.Epoch < Epoch) return "it has an earlier SeedEpoch";
             return _group is { } own && hello.Group is { } other && own != other
                 ? "its data directory belongs to a cluster that was formed separately"
                 : null;
@@ -139,6 +166,27 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
             _learned.Remove(node);
         }
         _runs.RemoveAll(run => run.IsCompletedSuccessfully);
+    }
+
+    /// <summary>Keeps a link to each address of the shared name.</summary>
+    private async Task FollowAsync(SharedName shared)
+    {
+        while (!_stopping.IsCancellationRequested)
+        {
+            HostAddress[] addresses = shared.Find();
+            lock (_lock)
+            {
+                if (_stopping.IsCancellationRequested) return;
+                // A seed that has left the name may still hold the table. It is then learned from the others.
+                foreach (SeedLink gone in _found.Where(link => !addresses.Contains(link.Address))) gone.End();
+                SeedLink[] added = [.. addresses.Except(_found.Select(link => link.Address)).Take(MaxLearned)
+                    .Select(address => new SeedLink(address, tls))];
+                _found = [.. _found.Where(link => addresses.Contains(link.Address)), .. added];
+                _runs.RemoveAll(run => run.IsCompletedSuccessfully);
+                foreach (SeedLink link in added) Run(link);
+            }
+            await Task.WhenAny(Task.Delay(Holders.Count == 0 ? QuickResolvePeriod : ResolvePeriod, _stopping.Token));
+        }
     }
 
     private void Run(SeedLink link) => _runs.Add(Task.Run(() => link.RunAsync(_introduce!, Hear, _stopping.Token)));

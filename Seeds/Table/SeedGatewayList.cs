@@ -15,7 +15,10 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
     public SeedGatewayList(string clusterId, IReadOnlyList<HostAddress> seeds, TimeSpan refreshPeriod,
         KvClientOptions? options = null, ClusterTls? tls = null)
     {
-        _links = new SeedLinks(clusterId, seeds, keepsGroup: false, tls);
+        _links = new SeedLinks(clusterId, seeds, keepsGroup: false, tls)
+        {
+            Shared = SharedName.Of(seeds, HostAddress.Resolve),
+        };
         _store = SeedConnection.CreateClient(_links, options);
         _table = new SeedMembershipTable(_store, clusterId);
         MaxStaleness = refreshPeriod;

@@ -28,6 +28,7 @@ internal static class SeedClustering
         services.AddMembership(provider => provider.GetRequiredService<LeavingMembershipTable>(),
             SeedEntrance.SilenceLimit);
         services.AddSingleton<SeedEntrance>();
+        services.AddSingleton<SeedRecords>().AddSingleton<ISeedRecords>(p => p.GetRequiredService<SeedRecords>());
         EnteringLifetime.Wrap(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeedLifecycle>();
         services.AddGrainService<SiloGreeting>();
@@ -53,10 +54,13 @@ internal static class SeedClustering
 
     private static SeedGroup CreateGroup(IServiceProvider services)
     {
-        (HostAddress[] seeds, SeedSettings? own) = services.GetRequiredService<SeedList>().Place(
-            services.GetOptions<EndpointOptions>(), services.GetOptions<SiloOptions>().SiloName,
-            services.GetRequiredService<SeedEpoch>().Directory);
-        return new SeedGroup(services.GetOptions<ClusterOptions>().ClusterId, seeds, own,
-            services.GetRequiredService<ILogger<SeedGroup>>(), services.GetRequiredService<SiloSecurity>().Tls);
+        SeedList list = services.GetRequiredService<SeedList>();
+        SeedEpoch epoch = services.GetRequiredService<SeedEpoch>();
+        EndpointOptions endpoints = services.GetOptions<EndpointOptions>();
+        string name = services.GetOptions<SiloOptions>().SiloName;
+        (HostAddress[] seeds, SeedSettings? own) = list.Place(endpoints, name, epoch.Directory);
+        return new SeedGroup(services.GetOptions<ClusterOptions>().ClusterId, seeds,
+            own is null ? null : own with { Epoch = epoch.Number }, services.GetRequiredService<ILogger<SeedGroup>>(),
+            services.GetRequiredService<SiloSecurity>().Tls, list.FindSharedName(name, endpoints.AdvertisedIPAddress));
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
@@ -17,11 +18,17 @@ internal sealed class SeedLifecycle(SeedGroup seeds, SeedEntrance entrance, Leav
         lifecycle.Subscribe("OrleansRaft.Name", ServiceLifecycleStage.AfterRuntimeGrainServices - 1,
             token => entrance.ClaimNameAsync(new SiloGreeter(services), token));
         lifecycle.Subscribe("OrleansRaft.Member", ServiceLifecycleStage.Active + 1, JoinSeeds, BeginLeaving);
+        // This runs beside the store's own agreement, so that both have the whole time.
+        lifecycle.Subscribe("OrleansRaft.Seat", ServiceLifecycleStage.Active, _ => Task.CompletedTask, token =>
+            seeds.AgreeToStopAsync(services.GetOptions<OrleansRaftOptions>().AgreeWithin, token));
     }
 
     private Task JoinSeeds(CancellationToken cancellationToken)
     {
-        seeds.JoinAfter(services.GetService<SiloNodes>()?.Serving ?? Task.CompletedTask);
+        SiloNodes? nodes = services.GetService<SiloNodes>();
+        if (nodes is { Options.Slots: null })
+            seeds.ForgetWith(name => nodes.FormedStore?.Directory.Contains(new NodeName(name)) == false);
+        seeds.JoinAfter(nodes?.Serving ?? Task.CompletedTask);
         return Task.CompletedTask;
     }
 

@@ -11,17 +11,22 @@ namespace Orleans.Raft.Server;
 internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, Func<string, IPAddress[]> resolve,
     LocalMachine? machine = null)
 {
+    /// <summary>A running seed calls each listed address every second.</summary>
+    private static readonly TimeSpan ListenFirst = TimeSpan.FromSeconds(1.5);
+
     private readonly LocalMachine _machine = machine ?? new();
 
     private readonly (HostAddress Seed, IPAddress[] Addresses)[] _entries = options.Seeds is null
         ? []
         : [.. HostAddress.ParseSeeds(options.Seeds).Select(seed => (seed, resolve(seed.Host)))];
 
-    /// <summary>How many seeds should hold the table.</summary>
-    public int Holders => Math.Clamp(_entries.Length, 1, Replicas);
+    /// <summary>How many seeds should hold the table at least.</summary>
+    public int Holders => Math.Clamp(options.FirstSilos ?? _entries.Length, 1, Replicas);
 
-    // An even number of replicas survives no more failures than the odd number below it.
-    private int Replicas => Math.Clamp((_entries.Length - 1) | 1, 3, FormationPlan.MaxReplicationFactor);
+    /// <summary>How many seeds hold the table if there are enough. An even number of replicas would survive no more
+    /// failures than the odd number below it.</summary>
+    public int Replicas => Math.Clamp(((_entries.Length == 1 ? options.Replicas ?? 0 : _entries.Length) - 1) | 1, 3,
+        FormationPlan.MaxReplicationFactor);
 
     /// <param name="earlier">The address that the silo had in its last run.</param>
     public void Complete(EndpointOptions endpoints, IPAddress? earlier = null)
@@ -46,29 +51,54 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         }
     }
 
+    /// <summary>
+    /// The name that stands for many seeds; null if each seed is listed. A single name counts as such unless it is this
+    /// silo's own, because DNS may show a new silo nobody but itself.
+    /// </summary>
+    public SharedName? FindSharedName(string siloName, IPAddress advertised)
+    {
+        SharedName? shared = SharedName.Of([.. _entries.Select(entry => entry.Seed)],
+            host => Array.FindAll(resolve(host), address => address.AddressFamily == advertised.AddressFamily));
+        if (options.FirstSilos is not null)
+            return shared ?? throw OrleansRaftSiloOptions.Refuse("FirstSilos", options.FirstSilos,
+                "left out unless Seeds is one DNS name");
+        return shared is null || IsHostName(shared.Name) || shared.Name.Host == siloName ? null : shared;
+    }
+
     /// <returns>Where to connect, and this silo's settings as a seed if it is one.</returns>
     public (HostAddress[] Seeds, SeedSettings? Own) Place(EndpointOptions endpoints, string name, string directory)
     {
+        HostAddress[] seeds = [.. _entries.Select(entry => entry.Seed)];
+        if (!options.StoresData)
+            return seeds.Length > 0 ? (seeds, null) : throw OrleansRaftSiloOptions.Refuse("Seeds", "",
+                "set for a silo that stores no data, because such a silo cannot run alone");
         IPAddress advertised = endpoints.AdvertisedIPAddress;
         IPAddress listens = endpoints.SiloListeningEndpoint?.Address ?? advertised;
         bool listensOnAll = listens.Equals(IPAddress.Any) || listens.Equals(IPAddress.IPv6Any);
-        HostAddress[] seeds = [.. _entries.Select(entry => entry.Seed)];
-        HostAddress[] here = [.. _entries.Where(entry => IsHere(entry.Seed, entry.Addresses, advertised, listensOnAll))
-            .Select(entry => entry.Seed)];
-        int port = ChoosePort(here);
-        // A seed that was removed from the list stays a seed until it is stopped, because it may still hold the table.
-        if (port == 0 || (seeds.Length > 0 && here.Length == 0 && SeedNames.Find(directory) is null))
+        bool isShared = FindSharedName(name, advertised) is not null;
+        HostAddress[] here = [.. _entries.Where(entry => isShared ? entry.Addresses.Contains(advertised)
+            : IsHere(entry.Seed, entry.Addresses, advertised, listensOnAll)).Select(entry => entry.Seed)];
+        int port = isShared ? options.SeedPort ?? seeds[0].Port : ChoosePort(here);
+        bool isTaken = port == endpoints.SiloPort || port == endpoints.GatewayPort;
+        // A silo that is not listed stands by as a spare seed, if the port that nobody chose for it happens to be free.
+        bool isOptional = seeds.Length > 0 && here.Length == 0 && options.SeedPort is null;
+        if (port == 0 || (isOptional && (isTaken || LocalMachine.WhyNotFree(new(listens, port)) is not null)))
             return (seeds, null);
-        if (port == endpoints.SiloPort || port == endpoints.GatewayPort)
+        if (isTaken)
             throw OrleansRaftSiloOptions.Refuse("SeedPort", port, "a port other than SiloPort and GatewayPort; the "
                 + $"ports in Seeds are the seeds' own, {HostAddress.SeedPort} by default");
         // Connect to this seed by its local address. Its listed name may not resolve yet, or may resolve to a different
         // address of this machine.
         IPAddress loopback = listens.Equals(IPAddress.Any) ? IPAddress.Loopback : IPAddress.IPv6Loopback;
         var self = new HostAddress((listensOnAll ? loopback : listens).ToString(), port);
-        return (seeds.Length == 0 ? [self] : [.. seeds.Select(s => here.Contains(s) ? self with { Port = s.Port } : s)],
-            new SeedSettings(name, directory, new IPEndPoint(listens, port),
-                new HostAddress(advertised.ToString(), port), Replicas));
+        var own = new SeedSettings(
+            name, directory, new IPEndPoint(listens, port), new HostAddress(advertised.ToString(), port), Replicas)
+        {
+            FirstSilos = options.FirstSilos,
+            ListenFirst = seeds.Length == 0 ? TimeSpan.Zero : ListenFirst,
+        };
+        return (seeds.Length == 0 || isShared ? [self]
+            : [.. seeds.Select(s => here.Contains(s) ? self with { Port = s.Port } : s)], own);
     }
 
     /// <summary>Chooses this silo's address from the list of seeds; null if Orleans should choose it.</summary>

@@ -29,6 +29,9 @@ public sealed class OrleansRaftHealth
     public string? WhyNotReady =>
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
+    /// <summary>Names the groups that lack a replica, and what the cluster waits for.</summary>
+    public string? WhyNotRedundant => _store?.Routes.WhyNotRedundant;
+
     /// <summary>Why writes fail or will soon fail, because this silo is short of disk space or memory.</summary>
     public string? WhyShortOfSpace => _store?.Nodes.WhyShortOfSpace;
 

@@ -29,7 +29,10 @@ internal static class OptionServices
     public static void KeepSiloName(this IServiceCollection services, Func<IServiceProvider, bool> applies)
     {
         services.TryAddSingleton(provider =>
-            new SiloFolder(provider.GetOptions<OrleansRaftSiloOptions>().DataDirectory));
+        {
+            OrleansRaftSiloOptions options = provider.GetOptions<OrleansRaftSiloOptions>();
+            return new SiloFolder(options.DataDirectory, isKept: options.StoresData);
+        });
         services.Complete<SiloOptions>((silo, provider) =>
         {
             if (!applies(provider)) return;

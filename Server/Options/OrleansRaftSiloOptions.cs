@@ -17,11 +17,13 @@ public sealed class OrleansRaftSiloOptions
 
     internal const int MaxSeedEpoch = 100;
     internal const int LeastMemoryLimit = 16;
+    internal const int MaxFirstSilos = 99;
 
     private const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
     /// <summary>The hosts whose silos keep the membership table, separated by commas: <c>host-a,host-b,host-c</c>. A
-    /// host may have a port, which is 11110 otherwise. Default: this silo alone.</summary>
+    /// host may have a port, which is 11110 otherwise. One DNS name may stand for all of them; see
+    /// <see cref="FirstSilos"/>. Default: this silo alone.</summary>
     public string? Seeds { get; set; }
 
     /// <summary>Where this silo keeps its name and its replicas. Each silo needs its own. Default:
@@ -72,6 +74,30 @@ public sealed class OrleansRaftSiloOptions
     /// Default: three quarters of the process's heap limit, less what the application uses.</summary>
     public int? MemoryLimit { get; set; }
 
+    /// <summary>If false, the silo hosts grains and uses the store, but keeps nothing: it needs no directory and no
+    /// stable name. Default: true.</summary>
+    public bool StoresData { get; set; } = true;
+
+    /// <summary>If <see cref="Seeds"/> is one DNS name for many silos: how many of them form a new cluster, 1 to 99.
+    /// Default: none, so the silos only join an existing cluster.</summary>
+    public int? FirstSilos { get; set; }
+
+    /// <summary>After how many seconds without an answer a silo's replicas are rebuilt elsewhere; at least 5. Default:
+    /// 600, or 40 if the silo said that it stops.</summary>
+    public int? GoneAfter { get; set; }
+
+    /// <summary>After how many seconds without an answer a silo that has no replicas left is forgotten; 0 for never.
+    /// Its directory is refused from then on. Default: 86,400, a day.</summary>
+    public int? ForgetAfter { get; set; }
+
+    /// <summary>Whether a known silo that starts with an empty directory is refused until <c>node replace</c> is run.
+    /// Default: false, so it is refilled if all groups have their majorities.</summary>
+    public bool RefuseEmptyDisk { get; set; }
+
+    /// <summary>How many seconds a stopping silo has to move endangered replicas and hand over its leadership, 1 to
+    /// 600. Default: 15.</summary>
+    public int? StopWithin { get; set; }
+
     /// <summary>The problems that were found while these options were read from the configuration.</summary>
     internal List<string> ReadProblems { get; } = [];
 
@@ -93,6 +119,10 @@ public sealed class OrleansRaftSiloOptions
         CheckRange(nameof(SeedEpoch), SeedEpoch, 0, MaxSeedEpoch);
         CheckRange(nameof(Replicas), Replicas, 1, FormationPlan.MaxReplicationFactor);
         CheckRange(nameof(MemoryLimit), MemoryLimit, LeastMemoryLimit, int.MaxValue);
+        CheckRange(nameof(FirstSilos), FirstSilos, 1, MaxFirstSilos);
+        CheckRange(nameof(GoneAfter), GoneAfter, 5, 1 << 30);
+        CheckRange(nameof(ForgetAfter), ForgetAfter, 0, 1 << 30);
+        CheckRange(nameof(StopWithin), StopWithin, 1, 600);
         Check(nameof(Nodes), Nodes, NodeNames is not { } names || (names.All(IsName) && AreDistinct(names)),
             $"different names separated by commas, each of {NameRule}");
         return problems;
@@ -105,6 +135,19 @@ public sealed class OrleansRaftSiloOptions
             if (!isValid) problems.Add(Describe(key, value, rule));
         }
     }
+
+    /// <summary>Applies the settings about silos that come and go.</summary>
+    internal static SelfRepairOptions Complete(SelfRepairOptions repair, int? forgetAfter, bool refuseEmptyDisk) =>
+        repair with
+        {
+            ForgetAfter = forgetAfter switch
+            {
+                null => repair.ForgetAfter,
+                0 => null,
+                _ => TimeSpan.FromSeconds(forgetAfter.Value),
+            },
+            RefillsEmptyDisks = repair.RefillsEmptyDisks && !refuseEmptyDisk,
+        };
 
     internal static string Describe(string key, object? value, string rule) =>
         $"{Section}:{key} is '{value}'; it must be {rule}.";

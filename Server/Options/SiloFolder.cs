@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Orleans.Raft.Seeds;
@@ -23,21 +24,24 @@ internal sealed class SiloFolder
     private const string OldFileName = "silo.json";
 
     private static readonly string[] OwnFiles =
-        [$"/{FileName}", $"/{OldFileName}", "/silo.*.tmp", "/store/", "/seed*/*~*/"];
+        [$"/{FileName}", $"/{OldFileName}", "/silo.*.tmp", "/store/", "/seed*/*~*/", "/seed*/founders*"];
 
     private readonly string _path;
+    private readonly bool _isKept;
     private string _fileName;
     private SiloMemory? _memory;
 
     /// <exception cref="InvalidDataException">The file is damaged, or a newer program wrote it.</exception>
-    public SiloFolder(string path)
+    /// <param name="isKept">If false, the silo stores no data, and the directory is neither read nor written.</param>
+    public SiloFolder(string path, bool isKept = true)
     {
         _path = Path.GetFullPath(path);
+        _isKept = isKept;
         _fileName = !File.Exists(Path.Combine(_path, FileName)) && File.Exists(Path.Combine(_path, OldFileName))
             ? OldFileName
             : FileName;
         string file = Path.Combine(_path, _fileName);
-        if (!File.Exists(file)) return;
+        if (!isKept || !File.Exists(file)) return;
         try
         {
             _memory = JsonSerializer.Deserialize(File.ReadAllBytes(file), MemoryJson.Default.SiloMemory);
@@ -66,12 +70,15 @@ internal sealed class SiloFolder
         if (configured is not null && _memory is { HasStore: true } && configured != _memory.Name)
             throw OrleansRaftSiloOptions.Refuse("Name", configured,
                 $"'{_memory.Name}', the silo whose data is in {_path}");
-        return configured ?? _memory?.Name ?? Dns.GetHostName();
+        // Several silos without data may run on one host, and none has to wait until an earlier one is declared dead.
+        return configured ?? _memory?.Name
+            ?? Dns.GetHostName() + (_isKept ? "" : $"-{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
     }
 
     /// <summary>Saves the silo's name and an optional change to the other fields. Durable on return.</summary>
     public async Task RememberAsync(string name, Func<SiloMemory, SiloMemory>? change = null)
     {
+        if (!_isKept) return;
         SiloMemory next = _memory is null ? new SiloMemory(Version, name) : _memory with { Name = name };
         next = change?.Invoke(next) ?? next;
         await using var disk = new LocalDisk(_path);

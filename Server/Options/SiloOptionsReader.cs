@@ -26,6 +26,12 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
         options.MemoryLimit = Number(nameof(options.MemoryLimit));
+        options.StoresData = Flag(nameof(options.StoresData), otherwise: true);
+        options.FirstSilos = Number(nameof(options.FirstSilos));
+        options.GoneAfter = Number(nameof(options.GoneAfter));
+        options.ForgetAfter = Number(nameof(options.ForgetAfter));
+        options.RefuseEmptyDisk = Flag(nameof(options.RefuseEmptyDisk));
+        options.StopWithin = Number(nameof(options.StopWithin));
         keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
         // Refuse unknown keys. If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.
         options.ReadProblems.AddRange(section.GetChildren()
@@ -38,9 +44,9 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
             return section.GetSection(key).ReadList();
         }
 
-        bool Flag(string key)
+        bool Flag(string key, bool otherwise = false)
         {
-            if (Text(key) is not { } text) return false;
+            if (Text(key) is not { } text) return otherwise;
             if (!bool.TryParse(text, out bool flag))
                 options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(key, text, "true or false"));
             return flag;

@@ -15,7 +15,6 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan HandOverLimit = TimeSpan.FromSeconds(3);
 
     /// <summary>Null if the application has set up the store itself.</summary>
     private StoreFormation? Formation =>
@@ -30,12 +29,19 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         // Replicas are grains and need an active silo. There is no stage between BecomeActive and Active, so this runs
         // beside Orleans' own step and waits for it.
         lifecycle.Subscribe("OrleansRaft.Serve", ServiceLifecycleStage.BecomeActive, ServeAsync);
-        lifecycle.Subscribe("OrleansRaft.HandOver", ServiceLifecycleStage.Active, _ => Task.CompletedTask,
-            token => nodes.HandOverAsync(token.IsCancellationRequested ? TimeSpan.Zero : HandOverLimit));
+        lifecycle.Subscribe("OrleansRaft.HandOver", ServiceLifecycleStage.Active, _ => Task.CompletedTask, LeaveAsync);
+    }
+
+    private async Task LeaveAsync(CancellationToken cancellationToken)
+    {
+        if (!cancellationToken.IsCancellationRequested) await nodes.AgreeToStopAsync(cancellationToken);
+        TimeSpan limit = nodes.Options.StopWithin - nodes.Options.AgreeWithin;
+        await nodes.HandOverAsync(cancellationToken.IsCancellationRequested ? TimeSpan.Zero : limit);
     }
 
     private async Task OpenAsync(CancellationToken cancellationToken)
     {
+        if (!nodes.Options.StoresData) return;
         if (Formation is { } formation) await formation.PlanAsync(nodes.Options);
         await nodes.OpenOwnAsync();
     }
@@ -50,6 +56,11 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
             await UntilAsync(() => self.Equals(silos.Find(nodes.SiloName)), joining.Token);
         }
         await nodes.StartWatchesAsync(cancellationToken);
+        if (!nodes.Options.StoresData)
+        {
+            await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
+            return;
+        }
         // A silo that is set up with AddOrleansRaft does not wait for other silos during startup.
         if (Formation is not { IsRecovering: false } formation) return;
         await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
@@ -75,7 +86,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         {
             if (nodes.WhyNotLive is { } failure) throw new FormationException(failure);
             if (round % (int)(NoticePeriod / CheckPeriod) == 0)
-                LogWaiting(logger, nodes.WhyNotReady ?? "its controller has not answered yet");
+                LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
             await Task.Delay(CheckPeriod, cancellationToken);
         }
     }
@@ -89,7 +100,6 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         await nodes.StopStoresAsync(cancellationToken);
     }
 
-    [LoggerMessage(165, LogLevel.Warning, "This silo waits for the store: {Why}. Start the silos that hold it. If the "
-        + "cluster has no store yet, name the silos that form it in OrleansRaft:Nodes.")]
+    [LoggerMessage(165, LogLevel.Warning, "This silo waits for the store: {Why}.")]
     private static partial void LogWaiting(ILogger logger, string why);
 }

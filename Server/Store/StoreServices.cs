@@ -24,7 +24,10 @@ internal static class StoreServices
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
             .Add(Check("ready", nodes => nodes.WhyNotReady))
-            .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded));
+            .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded))
+            .Add(new HealthCheckRegistration("orleans-raft-redundancy",
+                provider => new StoreHealthCheck(() => provider.GetRequiredService<SiloRoutes>().WhyNotRedundant),
+                HealthStatus.Degraded, ["redundancy"]));
     }
 
     private static void Complete(OrleansRaftOptions store, IServiceProvider services)
@@ -38,20 +41,30 @@ internal static class StoreServices
         store.Zone = options.Zone ?? store.Zone;
         if (options.MemoryLimit is { } limit)
             store.Replica = store.Replica with { MemoryLimitBytes = (long)limit << 20 };
+        store.StoresData &= options.StoresData;
+        if (options.StopWithin is { } seconds) store.StopWithin = TimeSpan.FromSeconds(seconds);
         PlacementOptions placement = store.Controller.Placement;
-        if (options.Replicas is { } replicas)
-            store.Controller = store.Controller with { Placement = placement with { ReplicaCount = replicas } };
+        store.Controller = store.Controller with
+        {
+            Placement = placement with
+            {
+                ReplicaCount = options.Replicas ?? placement.ReplicaCount,
+                GoneAfter = options.GoneAfter is { } gone ? TimeSpan.FromSeconds(gone) : placement.GoneAfter,
+            },
+            SelfRepair = OrleansRaftSiloOptions.Complete(
+                store.Controller.SelfRepair ?? new(), options.ForgetAfter, options.RefuseEmptyDisk),
+        };
     }
 
     private static HealthCheckRegistration Check(
         string tag, Func<SiloNodes, string?> problem, HealthStatus failure = HealthStatus.Unhealthy) =>
-        new($"orleans-raft-{tag}", services => new StoreHealthCheck(services.GetRequiredService<SiloNodes>(), problem),
-            failure, [tag]);
+        new($"orleans-raft-{tag}",
+            services => new StoreHealthCheck(() => problem(services.GetRequiredService<SiloNodes>())), failure, [tag]);
 
-    private sealed class StoreHealthCheck(SiloNodes nodes, Func<SiloNodes, string?> problem) : IHealthCheck
+    private sealed class StoreHealthCheck(Func<string?> problem) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) => Task.FromResult(problem(nodes) is { } why
+            CancellationToken cancellationToken = default) => Task.FromResult(problem() is { } why
             ? new HealthCheckResult(context.Registration.FailureStatus, why)
             : HealthCheckResult.Healthy());
     }

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
 using Orleans.Runtime.MembershipService;
 
@@ -18,13 +20,18 @@ internal static class SiloClustering
     private static void AddSeeds(ISiloBuilder silo, SiloSettings settings)
     {
         silo.Services.AddSeedClustering();
+        if (settings.Formation.FindsNodes && settings.Storage.StoresData)
+            silo.Services.AddSingleton<StoreFormation>()
+                .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Planning>();
         silo.Configure<OrleansRaftSiloOptions>(options =>
         {
             options.Seeds = settings.Clustering.Seeds;
             options.SeedPort = settings.Clustering.SeedPort;
             options.SeedEpoch = settings.Clustering.SeedEpoch;
-            // The directory with the silo's name belongs to the store alone.
-            options.DataDirectory = Path.Combine(settings.Storage.Data, $"{settings.Name}.clustering");
+            options.FirstSilos = settings.Clustering.FirstSilos;
+            options.Replicas = settings.Controller.Placement.ReplicaCount;
+            options.StoresData = settings.Storage.StoresData;
+            options.DataDirectory = settings.Storage.ClusteringDirectoryOf(settings.Name);
         });
     }
 
@@ -46,5 +53,13 @@ internal static class SiloClustering
         silo.Services.AddMembership(services => settings.Database is null
             ? new FileMembershipTable(settings.Membership)
             : ActivatorUtilities.CreateInstance<AdoNetClusteringTable>(services), SiloEntrance.SilenceLimit);
+    }
+
+    /// <summary>Decides whether the silo forms the store or joins it, just before its node is opened.</summary>
+    private sealed class Planning(StoreFormation formation, IOptions<OrleansRaftOptions> store)
+        : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe("OrleansRaft.Plan",
+            ServiceLifecycleStage.RuntimeStorageServices - 1, _ => formation.PlanAsync(store.Value));
     }
 }

@@ -34,8 +34,10 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/caught-up" => Answer("caught up", await health.WhyNotCaughtUpAsync()),
             "/health/next" => Answer("next", await health.WhyNotNextAsync()),
             "/health/space" => Answer("room", health.WhyShortOfSpace),
+            "/health/redundancy" => Answer("redundant", health.WhyNotRedundant),
             _ => (StatusCodes.Status404NotFound,
-                "There are /health/live, /health/ready, /health/caught-up, /health/next and /health/space."),
+                "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/space and "
+                + "/health/redundancy."),
         };
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -27,12 +27,14 @@ internal sealed record ClusteringSettings
 
     public int? SeedEpoch { get; init; }
 
+    public int? FirstSilos { get; init; }
+
     public static ClusteringSettings Read(SettingsReader reader, StorageSettings storage)
     {
         string kind = reader.Text("Clustering", reader.Has("Seeds") ? BySeeds : Development);
         reader.Check("Clustering", kind is BySeeds or Development or PostgreSql,
             $"{BySeeds}, {Development} or {PostgreSql}");
-        foreach (string key in (string[])["Seeds", "SeedPort", "SeedEpoch"])
+        foreach (string key in (string[])["Seeds", "SeedPort", "SeedEpoch", "FirstSilos"])
             reader.Check(key, !reader.Has(key) || kind == BySeeds, $"left out unless --clustering is {BySeeds}");
         reader.Check("Slots", storage.Slots is null || kind == PostgreSql,
             $"left out unless --clustering is {PostgreSql}");
@@ -43,6 +45,7 @@ internal sealed record ClusteringSettings
             Membership = reader.Text("Membership", Path.Combine(storage.Data, "membership.json")),
             Seeds = kind == BySeeds ? reader.Text("Seeds", "") : null,
             SeedPort = reader.Number("SeedPort", null, 0, IPEndPoint.MaxPort),
+            FirstSilos = reader.Number("FirstSilos", null, 1, OrleansRaftSiloOptions.MaxFirstSilos),
             SeedEpoch = reader.Number("SeedEpoch", null, 0, OrleansRaftSiloOptions.MaxSeedEpoch),
         };
         reader.Check("Seeds", settings.Seeds is null || OrleansRaftSiloOptions.AreSeeds(settings.Seeds),

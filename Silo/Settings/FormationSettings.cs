@@ -13,13 +13,16 @@ internal sealed record FormationSettings
 
     public bool Joins { get; init; }
 
+    /// <summary>Whether the seeds decide who forms the cluster, as in an application.</summary>
+    public bool FindsNodes { get; init; }
+
     public bool KeepsFormats { get; init; }
 
     public int? Groups { get; init; }
 
     public IReadOnlyList<byte[]>? SplitKeys { get; init; }
 
-    public static FormationSettings Read(SettingsReader reader, IReadOnlyList<Slot>? slots)
+    public static FormationSettings Read(SettingsReader reader, IReadOnlyList<Slot>? slots, bool usesSeeds)
     {
         string all = slots is null ? "silo-1,silo-2,silo-3" : string.Join(',', slots.Select(slot => slot.Name));
         string[] nodes = [.. reader.Text("Nodes", all).Split(',', StringSplitOptions.TrimEntries)];
@@ -34,6 +37,8 @@ internal sealed record FormationSettings
             FormsWithAllSlots = slots is not null && !reader.Has("Nodes"),
             Joins = reader.Flag("Join")
                 || (reader.Flag("AutoJoin") && slots is null && !nodes.Contains(reader.Text("Name", ""))),
+            FindsNodes = usesSeeds && !reader.Has("Nodes") && !reader.Flag("Join")
+                && (reader.Has("FirstSilos") || (!reader.Flag("AutoJoin") && !nodes.Contains(reader.Text("Name", "")))),
             KeepsFormats = reader.Flag("KeepFormats"),
             Groups = reader.Number("Groups", null, 1, StoreNodeOptions.MaxGroups),
             SplitKeys = reader.Keys("SplitAt"),

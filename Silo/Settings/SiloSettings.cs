@@ -1,6 +1,9 @@
+using System.Net;
 using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
@@ -22,6 +25,9 @@ internal sealed record SiloSettings
         ("Zone", "--zone", "Where this silo stands, such as its rack. The replicas of a group are spread over zones "
             + "(default: none)."),
         ("Data", "--data", "The directory in which each silo has a directory of its name (default ./data)."),
+        ("DataDirectory", "--data-directory", "This silo's own directory, as in an application; instead of --data."),
+        ("StoresData", "--stores-data", "With false, the silo keeps nothing and needs no name: it only serves " +
+            "clients (default true)."),
         ("Groups", "--groups", "How many Raft groups a new cluster has (default 4)."),
         ("SplitAt", "--split-at", "The keys at which a new cluster's groups are divided, comma-separated and "
             + "ascending; \\xHH is a byte."),
@@ -40,6 +46,8 @@ internal sealed record SiloSettings
             + "by a file on one machine; or postgresql, by a database (default development)."),
         ("Seeds", "--seeds", "The hosts whose silos keep the list of silos, comma-separated, each with its port unless "
             + "that is 11110. Implies --clustering seeds."),
+        ("FirstSilos", "--first-silos", "If --seeds is one DNS name for many silos: how many of them form a new " +
+            "cluster (default: they only join one)."),
         ("SeedPort", "--seed-port", "Where several silos share an address: this silo's port in --seeds, or 0 if it is "
             + "not a seed."),
         ("SeedEpoch", "--seed-epoch", "After most seeds are lost for good: a higher number than before, from 1 on, makes "
@@ -52,8 +60,8 @@ internal sealed record SiloSettings
         ("Slots", "--slots", "With --clustering postgresql: the JSON file that names the databases of the replicas, "
             + "the same on every silo. If --nodes is given too, it names the slots with which the cluster forms "
             + "(default: none, replicas are in --data)."),
-        ("StopWithin", "--stop-within", "How many seconds a silo that is stopped has to hand over its leadership "
-            + "(default 5)."),
+        ("StopWithin", "--stop-within", "How many seconds a silo that is stopped has to move endangered replicas and " +
+            "to hand over its leadership (default 15)."),
         ("KeepFormats", "--keep-formats", "After an upgrade, the cluster keeps the formats of the previous version, so "
             + "that it can go back."),
         ("MemoryLimit", "--memory-limit", "The most memory that the store may use, in MiB (default: three quarters " +
@@ -69,6 +77,10 @@ internal sealed record SiloSettings
             + "most half of --split-size (default 0: never)."),
         ("GoneAfter", "--gone-after", "After how many seconds without an answer a silo's replicas are replaced "
             + "(default 600)."),
+        ("ForgetAfter", "--forget-after", "After how many seconds without an answer a silo that has no replicas left " +
+            "is forgotten; 0 for never (default 86400)."),
+        ("RefuseEmptyDisk", "--refuse-empty-disk", "A known silo with an empty directory is refused until 'node " +
+            "replace', instead of being refilled."),
         ("Moves", "--moves", "How many replicas may move at the same time (default 4)."),
         ("NoBalance", "--no-balance", "A new cluster does not even out replicas and leaders until 'balance on'."),
         ("NoFsync", "--no-fsync", "Acknowledge writes before they are on the disk: a power failure may lose "
@@ -90,7 +102,7 @@ internal sealed record SiloSettings
 
     public required ControllerOptions Controller { get; init; }
 
-    /// <summary>How long the silo may take to hand over its leadership when it is stopped.</summary>
+    /// <summary>How long the silo may take to move replicas and hand over its leadership when it is stopped.</summary>
     public required TimeSpan StopWithin { get; init; }
 
     /// <summary>The OpenTelemetry collector that gets metrics and traces; null for none.</summary>
@@ -104,17 +116,18 @@ internal sealed record SiloSettings
         var reader = new SettingsReader(configuration.GetSection(Section));
         StorageSettings storage = StorageSettings.Read(reader);
         ClusteringSettings clustering = ClusteringSettings.Read(reader, storage);
-        FormationSettings formation = FormationSettings.Read(reader, storage.Slots);
+        FormationSettings formation = FormationSettings.Read(reader, storage.Slots, clustering.UsesSeeds);
         var settings = new SiloSettings
         {
-            Name = ReadName(reader, formation, storage.Slots),
+            Name = ReadName(reader, formation, storage),
             Zone = reader.Text("Zone", ""),
             Formation = formation,
             Storage = storage,
             Clustering = clustering,
             Network = NetworkSettings.Read(reader),
-            Controller = ReadController(reader),
-            StopWithin = TimeSpan.FromSeconds(reader.Number("StopWithin", 5, 1, 600) ?? 0),
+            Controller = ReadController(reader, storage),
+            StopWithin = TimeSpan.FromSeconds(
+                reader.Number("StopWithin", OrleansRaftOptions.DefaultStopSeconds, 1, 600) ?? 0),
             Collector = reader.Endpoint("Otlp"),
         };
         problems = [.. reader.Problems, .. SecuritySettings.Check(configuration.GetSection(Section))];
@@ -139,12 +152,17 @@ internal sealed record SiloSettings
         return slots;
     }
 
-    private static NodeName ReadName(SettingsReader reader, FormationSettings formation, IReadOnlyList<Slot>? slots)
+    private static NodeName ReadName(SettingsReader reader, FormationSettings formation, StorageSettings storage)
     {
         string name = reader.Text("Name", "");
+        if (formation.FindsNodes || !storage.StoresData)
+        {
+            reader.Check("Name", !reader.Has("Name") || name.Length > 0, "the silo's name");
+            return new NodeName(name.Length > 0 ? name : ChooseName(reader, storage));
+        }
         string others = string.Join(", ", formation.Nodes);
         bool isOneOfThem = formation.Nodes.Any(node => node.Value == name);
-        if (slots is not null) reader.Check("Name", name.Length > 0, "the silo's name");
+        if (storage.Slots is not null) reader.Check("Name", name.Length > 0, "the silo's name");
         else if (formation.Joins) reader.Check("Name", name.Length > 0 && !isOneOfThem,
             $"a name other than those of --nodes ({others}), as this silo joins them (--join)");
         else reader.Check("Name", isOneOfThem,
@@ -152,7 +170,22 @@ internal sealed record SiloSettings
         return new NodeName(name);
     }
 
-    private static ControllerOptions ReadController(SettingsReader reader)
+    /// <summary>The name in the silo's own directory, or else one that is made from the host's name.</summary>
+    private static string ChooseName(SettingsReader reader, StorageSettings storage)
+    {
+        if (storage is { StoresData: true, Directory: null }) return Dns.GetHostName();
+        try
+        {
+            return new SiloFolder(storage.Directory ?? ".", storage.StoresData).ChooseName(configured: null);
+        }
+        catch (Exception failure) when (failure is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            reader.Check("DataDirectory", valid: false, $"a directory that can be read ({failure.Message})");
+            return "";
+        }
+    }
+
+    private static ControllerOptions ReadController(SettingsReader reader, StorageSettings storage)
     {
         var placement = new PlacementOptions
         {
@@ -164,6 +197,14 @@ internal sealed record SiloSettings
         };
         reader.Check("MergeSize", placement.MergeBytes <= placement.SplitBytes / 2,
             "at most half of SplitSize (--split-size)");
-        return new ControllerOptions { IsBalanceOn = !reader.Flag("NoBalance"), Placement = placement };
+        SelfRepairOptions repair = OrleansRaftSiloOptions.Complete(
+            new(), reader.Number("ForgetAfter", null, 0, 1 << 30), reader.Flag("RefuseEmptyDisk"));
+        return new ControllerOptions
+        {
+            IsBalanceOn = !reader.Flag("NoBalance"),
+            Placement = placement,
+            // A slot outlives its silo.
+            SelfRepair = storage.Slots is null ? repair : null,
+        };
     }
 }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.Silo;
 
 /// <summary>Where a silo keeps its replicas.</summary>
@@ -5,6 +7,11 @@ internal sealed record StorageSettings
 {
     /// <summary>The directory in which each silo of this machine has a subdirectory named after it.</summary>
     public required string Data { get; init; }
+
+    /// <summary>The silo's own directory, as in an application; null if it lies in <see cref="Data"/>.</summary>
+    public string? Directory { get; init; }
+
+    public bool StoresData { get; init; } = true;
 
     /// <summary>The slots that silos share; null if this silo's replicas are in <see cref="Data"/>.</summary>
     public IReadOnlyList<Slot>? Slots { get; init; }
@@ -18,11 +25,19 @@ internal sealed record StorageSettings
     /// <summary>If false, writes are acknowledged before they are on the disk.</summary>
     public bool FlushToDisk { get; init; } = true;
 
+    public string StoreDirectoryOf(NodeName silo) =>
+        Directory is null ? Path.Combine(Data, silo.Value) : Path.Combine(Directory, "store");
+
+    /// <summary>The directory with the silo's name belongs to the store alone.</summary>
+    public string ClusteringDirectoryOf(NodeName silo) => Directory ?? Path.Combine(Data, $"{silo}.clustering");
+
     public static StorageSettings Read(SettingsReader reader)
     {
         var settings = new StorageSettings
         {
             Data = reader.Text("Data", "./data"),
+            Directory = reader.Has("DataDirectory") ? reader.Text("DataDirectory", "") : null,
+            StoresData = !reader.Has("StoresData") || reader.Flag("StoresData"),
             Slots = reader.Slots(),
             LogSegmentBytes = (reader.Number("LogSegment", 32, 1, 1024) ?? 0) << 20,
             SnapshotLogBytes = (reader.Number("SnapshotAfter", 32, 1, 1 << 20) ?? 0L) << 20,
@@ -31,6 +46,8 @@ internal sealed record StorageSettings
             FlushToDisk = !reader.Flag("NoFsync"),
         };
         reader.Check("Data", !string.IsNullOrWhiteSpace(settings.Data), "a directory");
+        reader.Check("DataDirectory", settings.Directory?.Trim() != "", "a directory");
+        reader.Check("StoresData", settings.StoresData || settings.Slots is null, "left out with Slots (--slots)");
         return settings;
     }
 }

@@ -51,7 +51,7 @@ public sealed partial class DockerTests : IDisposable
             Assert.Contains("membership", composition.Services.Keys);
             var grace = TimeSpan.FromSeconds(
                 int.Parse(service.StopGracePeriod!.TrimEnd('s'), CultureInfo.InvariantCulture));
-            TimeSpan limit = settings.StopWithin + SiloRun.StopLimit;
+            TimeSpan limit = SiloRun.LimitOfStop(settings.StopWithin);
             Assert.True(grace > limit, $"{grace} is not longer than {limit}");
         }
         Assert.Equal(["init-database"], composition.Services["schema"].Command);

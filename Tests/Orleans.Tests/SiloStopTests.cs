@@ -42,7 +42,7 @@ public sealed class SiloStopTests : IDisposable
         {
             await PutAsync(silo);
             using FileStream held = await HoldMembershipAsync();
-            TimeSpan limit = TimeSpan.FromSeconds(1) + SiloRun.StopLimit;
+            TimeSpan limit = SiloRun.LimitOfStop(TimeSpan.FromSeconds(1));
             long start = Stopwatch.GetTimestamp();
             silo.Terminate();
             await RequireEndedAtOnceAsync(silo, $"silo-1 did not stop within {limit.TotalSeconds} s");

@@ -89,6 +89,9 @@ public sealed class Simulation
     {
         ReportInterval = TimeSpan.FromMilliseconds(200),
         DecisionInterval = TimeSpan.FromMilliseconds(300),
+        SelfRepair = _options.PlaysPlatform
+            ? new SelfRepairOptions { GoneAfterStop = TimeSpan.FromSeconds(3), ForgetAfter = TimeSpan.FromSeconds(15) }
+            : null,
         Placement = new PlacementOptions
         {
             SuspectAfter = TimeSpan.FromSeconds(1),

@@ -307,6 +307,7 @@ public sealed partial class StoreCluster : IStoreConnection
                 ReplicaWanted = group => _ = life.Lane.Start(() =>
                     life.Node!.OpenReplicaUnlessRemovedAsync(group, life.Lane)),
             };
+            options = Hosted(options);
             node = await StoreNode.StartAsync(_options.PerNode?.Invoke(options) ?? options,
                 context => OpenStorageAsync(name, context), Network.For(name));
             Nodes[name] = life.Node = node;

@@ -19,7 +19,7 @@ spec:
       labels:
         app.kubernetes.io/name: orleans-raft
     spec:
-      # A silo exits within --stop-within plus 20 s.
+      # With the default --stop-within, a silo exits within 25 s.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -18,7 +18,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
     {
         var address = new FrameHeader(
             new ClusterId(random.Guid()), new StoreId(random.Guid()), new StoreId(random.Guid()));
-        return ControlFrame.Encode(address, random.Below(9) switch
+        return ControlFrame.Encode(address, random.Below(11) switch
         {
             0 or 1 => Report(random),
             2 => AnyOrders(random),
@@ -29,6 +29,9 @@ internal sealed class ControlFrameTarget : FuzzTarget
             5 => new Dismissal([.. Enumerable.Range(0, random.Below(4)).Select(_ => AnyOrder(random))]),
             6 => new StepsCall(random.Number(), new GroupId(1 + (uint)random.Below(9)), FuzzSteps.Resolving(random)),
             7 => new StepsReply(random.Number(), FuzzBatches.Answers(random)),
+            8 => new NodeNotice(random.OneIn(2), random.OneIn(2)),
+            9 => new Outlook(random.OneIn(4) ? null : new NodeNotice(random.OneIn(2), random.OneIn(2)),
+                random.Text(9), random.Text(9), random.Text(9)),
             _ => new Redirect(random.OneIn(2) ? AnyNode(random) : null, FuzzFormation.Descriptor(random)),
         });
     }
@@ -151,7 +154,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             5 => new TransferLeaderRequest(group, one),
             6 => new DrainNodeRequest(one, random.OneIn(2)),
             7 => new RemoveNodeRequest(one),
-            8 => new ReplaceNodeRequest(one),
+            8 => new ReplaceNodeRequest(one) { Store = random.OneIn(2) ? new StoreId(random.Guid()) : null },
             9 => new SwitchBalanceRequest(random.OneIn(2)),
             10 => new MergeGroupsRequest(group, new GroupId((uint)random.Number())),
             _ => new BalanceStatusRequest(),

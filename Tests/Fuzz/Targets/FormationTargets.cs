@@ -67,10 +67,11 @@ internal static class FuzzFormation
     {
         NodeName from = random.OneIn(4) ? new(random.Text(12)) : random.Of(Nodes);
         StoreId store = random.OneIn(3) ? new StoreId(random.Guid()) : StoreOf(from);
-        FormationMessage message = random.Below(3) switch
+        FormationMessage message = random.Below(4) switch
         {
             0 => new FormationHello(from, store, random.OneIn(8) ? random.Bytes(30) : AnyPlan(random).Encode()),
             1 => new FormationDecided(from, store, random.OneIn(8) ? random.Bytes(30) : AnyRecord(random).Encode()),
+            2 => new FormationDelayed(from, store, StoreOf(random.Of(Nodes)), random.Text(30), random.OneIn(2)),
             _ => new FormationRefused(from, store, random.Text(30)),
         };
         return message.Encode();

@@ -111,7 +111,7 @@ internal sealed class FormationIntakeTarget : FuzzTarget
         var folders = new FolderGuard(self, storage, network, TimeSpan.FromSeconds(1), new FaultPoints(), log,
             () => TimeSpan.Zero, () => 7);
         var formation = new ClusterFormation(self, FuzzFormation.Plan, joins: false, joinsIfFormed: false,
-            storage, network, () => new Guid(7, 7, 7, new byte[8]), _ => false, folders, log);
+            storage, network, () => new Guid(7, 7, 7, new byte[8]), new LoneHost(), folders, log);
         formation.Start();
         formation.Receive(input.AsSpan(1));
         formation.Tick(TimeSpan.FromSeconds(1));
@@ -193,4 +193,20 @@ internal sealed class FormationIntakeTarget : FuzzTarget
 internal sealed class Nowhere : INetwork
 {
     public ValueTask SendAsync(NodeName to, ReadOnlyMemory<byte> frame) => ValueTask.CompletedTask;
+}
+
+/// <summary>A node that knows nothing beyond its formation record.</summary>
+file sealed class LoneHost : IFormationHost
+{
+    public TimeSpan Now => TimeSpan.Zero;
+
+    public bool MayForm => true;
+
+    public IEnumerable<NodeName> Contacts => [];
+
+    public bool? MayReturnEmpty(FormationNode returning) => false;
+
+    public string? WhyNotAdmitted(FormationNode joining) => null;
+
+    public bool KnowsOtherDisk(FormationNode node) => false;
 }

@@ -151,7 +151,7 @@ public sealed class RestoreTests
     [Fact]
     public void A_client_that_knew_other_groups_follows_the_cluster_that_has_replaced_its_own()
     {
-        IStoreConnection inner = _cluster;
+        StoreCluster inner = _cluster;
         StoreRoutes present = _cluster.Run(() => inner.GetRoutesAsync().AsTask())! with { Cluster = Guid.NewGuid() };
         // The lost cluster had been split, so its descriptors look newer than those of the new one.
         GroupDescriptor lost = present.Ranges.Groups[0] with { Group = new(9), End = [], RangeVersion = 50 };

@@ -23,6 +23,21 @@ internal sealed class TestSeeds : IAsyncDisposable
                 GoneAfter = TimeSpan.FromSeconds(2),
             }, logger ?? NullLogger.Instance));
 
+    /// <summary>Creates a seed at 127.0.0.<paramref name="host"/> whose list is one name.</summary>
+    /// <param name="resolve">The last numbers of the addresses that DNS gives this seed.</param>
+    public SeedGroup CreateBehindName(int host, int port, int? firstSilos, Func<int[]> resolve, ILogger? logger = null)
+    {
+        var self = new HostAddress($"127.0.0.{host}", port);
+        var endpoint = new IPEndPoint(IPAddress.Parse(self.Host), port);
+        return Keep(new SeedGroup(Cluster, [self],
+            new SeedSettings($"s{host}", DirectoryOf($"s{host}"), endpoint, self, 3)
+            {
+                GoneAfter = TimeSpan.FromSeconds(2),
+                FirstSilos = firstSilos,
+            }, logger ?? NullLogger.Instance, shared: new SharedName(new HostAddress("seeds", port),
+                _ => Array.ConvertAll(resolve(), found => IPAddress.Parse($"127.0.0.{found}")))));
+    }
+
     public Task<SeedGroup> StartAsync(string name, int port, params int[] list) => StartAsync(Create(name, port, list));
 
     public static async Task<SeedGroup> StartAsync(SeedGroup seed)

@@ -1,9 +1,11 @@
 using System.Diagnostics;
-using k8s;
-using k8s.Models;
+using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
 using YamlDotNet.Core;
+using k8s;
+using k8s.Models;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -17,7 +19,7 @@ public sealed class PlatformFileTests
     private const string Analyzer = "/usr/bin/systemd-analyze";
 
     /// <summary>How long a silo may take to exit if --stop-within has its default value.</summary>
-    private static readonly TimeSpan s_stop = TimeSpan.FromSeconds(5) + SiloRun.StopLimit;
+    private static readonly TimeSpan s_stop = SiloRun.LimitOfStop(new Grains.OrleansRaftOptions().StopWithin);
 
     private static V1StatefulSet Silos => Load<V1StatefulSet>("statefulset.yaml").Single();
 
@@ -54,6 +56,34 @@ public sealed class PlatformFileTests
         Assert.Equal(silos.PodManagementPolicy == "Parallel" ? "/health/caught-up" : "/health/next",
             silo.ReadinessProbe.HttpGet.Path);
         Assert.Equal($"orleans-raft:{typeof(SiloRun).Assembly.GetName().Version!.ToString(3)}", silo.Image);
+    }
+
+    [Fact]
+    public void Only_the_storing_silos_of_an_application_are_behind_the_name_of_the_seeds()
+    {
+        V1Service seeds = Load<V1Service>("application/services.yaml")[0];
+        var storing = (V1StatefulSet)Load<object>("application/storing-silos.yaml")[0];
+        object[] others = Load<object>("application/other-silos.yaml");
+        var deployment = (V1Deployment)others[0];
+
+        Assert.Equal(deployment.Name(), ((V2HorizontalPodAutoscaler)others[1]).Spec.ScaleTargetRef.Name);
+        Assert.True(seeds.Spec.PublishNotReadyAddresses);
+        Assert.Equal(storing.Spec.Template.Metadata.Labels, seeds.Spec.Selector);
+        Assert.NotEmpty(seeds.Spec.Selector.Except(deployment.Spec.Template.Metadata.Labels));
+        OrleansRaftSiloOptions first = OptionsOf(storing.Spec.Template), second = OptionsOf(deployment.Spec.Template);
+        Assert.Equal((seeds.Name(), storing.Spec.Replicas, true), (first.Seeds, first.FirstSilos, first.StoresData));
+        Assert.Equal(first.DataDirectory, storing.Spec.Template.Spec.Containers[0].VolumeMounts.Single().MountPath);
+        Assert.Equal((seeds.Name(), false), (second.Seeds, second.StoresData));
+
+        static OrleansRaftSiloOptions OptionsOf(V1PodTemplateSpec pod)
+        {
+            var options = new OrleansRaftSiloOptions();
+            new SiloOptionsReader(new ConfigurationBuilder().AddInMemoryCollection(pod.Spec.Containers[0].Env
+                .ToDictionary(variable => variable.Name.Replace("__", ":"), string? (variable) => variable.Value))
+                .Build()).Configure(options);
+            Assert.Empty(options.Validate());
+            return options;
+        }
     }
 
     [Fact]

@@ -61,7 +61,9 @@ internal sealed class Administrator(StoreCluster cluster, SimulationTrace trace)
                 trace.Note($"{Describe(request)}: done");
                 return true;
             }
-            if (answer?.Status == AdministrationStatus.Refused && !endures)
+            // The cluster may have forgotten the node by itself.
+            bool isFinal = answer?.Text.EndsWith(" was removed.", StringComparison.Ordinal) == true;
+            if (answer?.Status == AdministrationStatus.Refused && (!endures || isFinal))
             {
                 trace.Note($"{Describe(request)}: refused: {answer.Text}");
                 return false;

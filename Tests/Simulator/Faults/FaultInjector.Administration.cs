@@ -135,12 +135,18 @@ internal sealed partial class FaultInjector
     private bool Join(Fault fault)
     {
         if (Staying.Length >= MostNodes) return false;
-        var name = new NodeName($"node-{_cluster.Names.Count + ++_joined}");
+        NodeName name = StartNewNode();
         Note(fault, $"{name} joins");
-        _cluster.StartJoiningNode(name);
-        CalmDisk(name);
         _outcomes.Follow(fault, () => _administrator.WaitUntilUpAsync(name));
         return false;
+    }
+
+    private NodeName StartNewNode()
+    {
+        var name = new NodeName($"node-{_cluster.Names.Count + ++_joined}");
+        _cluster.StartJoiningNode(name);
+        CalmDisk(name);
+        return name;
     }
 
     private bool Drain(Fault fault, Random random)
@@ -269,7 +275,7 @@ internal sealed partial class FaultInjector
 
     /// <summary>Whether each group has all its replicas, none of them on a disk that is gone.</summary>
     private bool MayLoseDisk() =>
-        _loss.IsOver && Staying.Length > FewestNodes - 1 && _invariants.IsWhole;
+        _loss.IsOver && !_isPlatformBusy && Staying.Length > FewestNodes - 1 && _invariants.IsWhole;
 
     private void Destroy(NodeName name, Fault fault)
     {
@@ -286,7 +292,7 @@ internal sealed partial class FaultInjector
     private NodeName? PickLeaving(Random random)
     {
         NodeName[] staying = Staying;
-        if (staying.Length <= FewestNodes || _leaving.Count > 1) return null;
+        if (staying.Length <= FewestNodes || _leaving.Count > 1 || _isPlatformBusy) return null;
         NodeName name = staying[random.Next(staying.Length)];
         // A node that has not joined yet holds no replicas to move away.
         if (!_cluster.IsFormed(name)) return null;

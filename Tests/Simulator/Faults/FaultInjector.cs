@@ -86,6 +86,7 @@ internal sealed partial class FaultInjector
         // Check the effects of faults first, while the faults that explain them still last.
         RestartFailedNodes();
         StopReplaced();
+        WatchPlatform();
         CheckRefusal();
         _timeline.RunDue(Begin);
         CrashAtMoment();
@@ -119,7 +120,7 @@ internal sealed partial class FaultInjector
         FaultKind.PowerLoss => CrashOne(fault, random, CrashLoss.Everything),
         FaultKind.TornWrite => CrashOne(fault, random, CrashLoss.Random),
         FaultKind.PowerLossOfAll => CrashAll(fault, random),
-        FaultKind.LostDisk => LoseDisk(fault, random),
+        FaultKind.LostDisk => _cluster.RepairsItself ? ReplaceInTurn(fault, random) : LoseDisk(fault, random),
         FaultKind.Rot => RotDisk(fault, random),
         FaultKind.Pause => Pause(fault, random),
         FaultKind.Isolation => Isolate(fault, random),
@@ -153,6 +154,9 @@ internal sealed partial class FaultInjector
         FaultKind.Removal => Remove(fault, random),
         FaultKind.LostNode => LoseNode(fault, random),
         FaultKind.BalanceOff => SwitchBalanceOff(fault),
+        FaultKind.Stop => Stop(fault, random),
+        FaultKind.Replacement => ReplaceInTurn(fault, random),
+        FaultKind.ScaleIn => ScaleIn(fault, random),
         _ => throw new ArgumentOutOfRangeException(nameof(fault), fault.Kind, "an unknown kind of fault"),
     };
 
@@ -205,7 +209,7 @@ internal sealed partial class FaultInjector
     private void StartIfDown(NodeName name)
     {
         if (_cluster.IsUp(name) || _cluster.StartFailure.ContainsKey(name)) return;
-        if (name == _loss.Dead || !_cluster.AllNames.Contains(name)) return;
+        if (name == _loss.Dead || _scaledIn.Contains(name) || !_cluster.AllNames.Contains(name)) return;
         _trace.Note($"{name} starts");
         _failedBefore[name] = _cluster.MediumOf(name).FailedOperations;
         _cluster.StartNode(name);

@@ -160,4 +160,19 @@ public enum FaultKind
 
     /// <summary>Balancing is switched off for a while.</summary>
     BalanceOff,
+
+    /// <summary>
+    /// The platform stops one, two or all nodes in order, and starts them again with their disks. This kind and the
+    /// following ones occur only in the runs of <see cref="SimulationOptions.PlaysPlatform"/>.
+    /// </summary>
+    Stop,
+
+    /// <summary>
+    /// The platform replaces nodes one after the other by nodes with empty disks, under old or new names. It stops
+    /// or starts first, may kill instead of stopping, and goes on as soon as the new node is ready.
+    /// </summary>
+    Replacement,
+
+    /// <summary>The platform stops two nodes at once. It deletes their disks when all groups are whole again.</summary>
+    ScaleIn,
 }

@@ -76,7 +76,7 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         return new FaultSchedule(mix, faults, allowsLeases);
     }
 
-    /// <summary>Whether the kind is an administrator's request, not a failure.</summary>
+    /// <summary>Whether the kind is the work of an administrator or a platform, not a failure.</summary>
     public static bool IsAsked(FaultKind kind) => kind >= FaultKind.Split;
 
     /// <summary>Draws a fault that happens again and again in every run whose storage allows it.</summary>
@@ -101,7 +101,8 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
     {
         FaultKind[] round =
         [
-            .. options.Faults.Where(IsAsked),
+            .. options.Faults.Where(kind => IsAsked(kind) && (options.PlaysPlatform || kind < FaultKind.Stop)),
+            .. options.Faults.Where(kind => options.PlaysPlatform && kind >= FaultKind.Stop),
             .. s_often.Where(options.Faults.Contains),
         ];
         if (round.Length == 0) return;

@@ -28,6 +28,13 @@ public sealed record SimulationOptions
     /// <summary>The kinds of faults that may occur, if they apply to the storage. Default all.</summary>
     public IReadOnlyList<FaultKind> Faults { get; init; } = Enum.GetValues<FaultKind>();
 
+    /// <summary>
+    /// Whether the cluster repairs itself, and a platform stops and replaces its nodes. This holds for every third seed
+    /// with disks, and for all with disks if a kind of the platform's is named.
+    /// </summary>
+    public bool PlaysPlatform => StorageUsed == SimulatedStorage.Disks && Faults.Any(kind => kind >= FaultKind.Stop)
+        && (Seed % 3 == 2 || Faults.Count < Enum.GetValues<FaultKind>().Length);
+
     /// <summary>The numbers of the scheduled faults to keep; null to keep all.</summary>
     public IReadOnlySet<int>? Keep { get; init; }
 

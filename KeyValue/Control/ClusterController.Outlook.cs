@@ -1,0 +1,91 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>What the controller does for nodes that come and go without an administrator.</content>
+internal sealed partial class ClusterController
+{
+    /// <summary>Null unless <see cref="ControllerOptions.SelfRepair"/> is set.</summary>
+    public NoticeBoard? Notices { get; init; }
+
+    public void Receive(NodeName from, NodeNotice notice)
+    {
+        if (Notices?.Note(from, notice, node.Now) != true) return;
+        lock (_lock) _runs.NoteNews();
+    }
+
+    /// <summary>Why a node that asks to join is not admitted now; null if that is not known here.</summary>
+    public string? WhyNotAdmitted(FormationNode joining)
+    {
+        lock (_lock) return ActiveRegistry() is { } registry ? Admission(registry).RefusalOf(joining, node.Now) : null;
+    }
+
+    /// <summary>Whether this is the controller, and it knows a node of this name with another directory.</summary>
+    public bool KnowsOtherDisk(FormationNode asking)
+    {
+        lock (_lock)
+        {
+            return ActiveRegistry()?.Nodes.GetValueOrDefault(asking.Name) is { } known
+                && known.Row.Store != asking.Store;
+        }
+    }
+
+    private NodeAdmission Admission(MetaRegistry registry) =>
+        new(registry, options.SelfRepair?.RefillsEmptyDisks == true, node.Faults);
+
+    private ModelNode Complete(ModelNode known, TimeSpan now) =>
+        (Notices?.Complete(known, now) ?? known) with { Space = Shortages.Of(known.Name) };
+
+    /// <summary>Whether every node that is up has sent a full report, so that listening longer would add nothing.
+    /// </summary>
+    private bool HasHeardAll(MetaRegistry registry) => Notices is { } notices && registry.Nodes.Values.All(
+        known => known.IsComplete || known.Row.Intent == NodeIntent.Removed || notices.IsUnheard(known.Row.Name));
+
+    /// <summary>Whether a node is stopping, and cannot wait until a new controller has listened for long enough.
+    /// </summary>
+    private bool MustHurry(MetaRegistry registry) => HasHeardAll(registry)
+        && registry.Nodes.Keys.Any(name => !Notices!.IsUnheard(name) && !Notices.Stays(name));
+
+    /// <summary>Removes the nodes that have been gone for long enough, and that every group has removed.</summary>
+    private void Forget(MetaRegistry registry, ClusterModel model, TimeSpan now, HashSet<string> round)
+    {
+        foreach (ModelNode gone in model.Nodes.Where(known => known.Intent == NodeIntent.Member
+            && known.SilentFor >= known.ForgetAfter && known.StateBy(options.Placement) == NodeState.Gone))
+        {
+            if (model.Groups.Any(group => PlacementRound.HasMemberOn(group, gone.Name) || group.Move?.To == gone.Name)
+                || !registry.CoversAllKeys()) continue;
+            registry.SetNode(registry.Nodes[gone.Name].Row with { Intent = NodeIntent.Removed }, now);
+            Note($"{gone.Name}: forget it, because it is gone and no group needs it", round);
+        }
+    }
+
+    /// <summary>Makes an outlook for each node that sends notices.</summary>
+    private List<(NodeName To, Outlook Outlook)> MakeOutlooks(MetaRegistry registry, TimeSpan now)
+    {
+        if (Notices is not { } notices) return [];
+        ClusterModel model = registry.Model(now);
+        ModelNode[] asking = [.. model.Nodes.Where(known => !known.IsUnheard && notices.HasNoticeOf(known.Name))];
+        bool isInformed = registry.CoversAllKeys() && (now >= _decidesFrom || HasHeardAll(registry));
+        var outlook = new ClusterOutlook(model, options.Placement);
+        return [.. asking.Select(known => (known.Name, isInformed && registry.Reports(known.Name, now)
+            ? Answer(known, outlook, model)
+            : new Outlook(null, null, null, null)))];
+    }
+
+    private Outlook Answer(ModelNode asking, ClusterOutlook outlook, ClusterModel model)
+    {
+        var seen = new NodeNotice(asking.StoppingFor is not null, asking.IsNew);
+        if (!seen.IsStopping)
+        {
+            bool isHasty = node.Faults.Has(FaultPoint.ReadyBeforeFilled);
+            return new Outlook(seen, isHasty ? null : outlook.WhyNotFilled(asking.Name), null, outlook.WhyNotRedundant);
+        }
+        if (node.Faults.Has(FaultPoint.StopIgnoresOtherStops))
+        {
+            ModelNode[] alone = [.. model.Nodes.Select(n => n == asking ? n : n with { StoppingFor = null })];
+            outlook = new ClusterOutlook(model with { Nodes = alone }, options.Placement);
+        }
+        return new Outlook(
+            seen, outlook.WhyNotStop(asking.Name), outlook.WhatStopCosts(asking.Name), outlook.WhyNotRedundant);
+    }
+}

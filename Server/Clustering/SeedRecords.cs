@@ -1,0 +1,34 @@
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Tells the store what the seeds know. Thread-safe.</summary>
+internal sealed class SeedRecords(SeedGroup seeds, SeedList list) : ISeedRecords
+{
+    private volatile bool _isSeated;
+
+    /// <summary>How many seeds should answer and hold the table.</summary>
+    public int WantedHolders => Math.Max(list.Holders, Math.Min(list.Replicas, seeds.ReplicaCount));
+
+    public string? WhyNotSeated
+    {
+        get
+        {
+            if (!_isSeated) _isSeated = !seeds.IsNew || !seeds.LacksTable || seeds.Links.Holders.Count >= WantedHolders;
+            return _isSeated ? null : "the membership table lacks a replica that this silo is about to get";
+        }
+    }
+
+    /// <summary>Lies beside the rows of the membership table, and exists once the cluster has a store.</summary>
+    private string StoreKey => $"{Uri.EscapeDataString(seeds.Links.ClusterId)}/store";
+
+    public bool HasReplicaOn(string silo) => seeds.HasReplicaOn(silo);
+
+    public async Task<bool> HasStoreAsync(CancellationToken cancellationToken) =>
+        await seeds.Store.ReadAsync(StoreKey, cancellationToken: cancellationToken) is not null;
+
+    public Task RecordStoreAsync(CancellationToken cancellationToken) =>
+        seeds.Store.Transaction().RequireAbsent(StoreKey).Put(StoreKey, "formed").CommitAsync(cancellationToken);
+}

@@ -1,0 +1,274 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Testing;
+
+using static Orleans.Raft.KeyValue.Tests.PlatformStage;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests;
+
+/// <summary>A platform stops and replaces nodes, and no administrator helps.</summary>
+public sealed class SelfRepairTests
+{
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void Every_node_is_replaced_by_an_empty_one_that_is_ready_only_when_filled(bool keepsName, bool isKilled)
+    {
+        var stage = new PlatformStage(nodes: 3);
+        for (int number = 1; number <= 3; number++)
+        {
+            if (isKilled) stage.Cluster.CrashNode(Node(number));
+            else Assert.All(stage.Stop(Node(number)), Assert.Null);
+            stage.Cluster.RunFor(Seconds(1));
+            stage.StartEmpty(Node(keepsName ? number : number + 3));
+            Assert.True(stage.IsWhole);
+        }
+        stage.RequireData();
+        if (keepsName) return;
+        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[Node(4)].Directory.Nodes.Count == 3, Seconds(50),
+            "the old names are forgotten");
+    }
+
+    [Fact]
+    public void Every_node_is_replaced_by_one_that_starts_first()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        for (int number = 1; number <= 3; number++)
+        {
+            stage.StartEmpty(Node(number + 3));
+            Assert.All(stage.Stop(Node(number)), Assert.Null);
+            stage.RequireMajorities();
+        }
+        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[Node(4)].Directory.Nodes.Count == 3, Seconds(60),
+            "the old names are forgotten");
+        Assert.True(stage.IsWhole);
+        stage.RequireData();
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 3)]
+    [InlineData(3, 5)]
+    [InlineData(4, 5)]
+    public void Two_of_five_nodes_stop_at_once_and_all_groups_are_whole_within_a_minute(int one, int other)
+    {
+        var stage = new PlatformStage(nodes: 5);
+
+        Assert.All(stage.Stop(Node(one), Node(other)), Assert.Null);
+
+        stage.RequireMajorities();
+        stage.RequireData();
+        stage.Cluster.RunUntil(() => stage.IsWhole, Seconds(50), "every group is whole");
+    }
+
+    [Fact]
+    public void A_node_whose_replicas_cannot_move_in_time_names_their_groups_and_keeps_its_data_valid()
+    {
+        var stage = new PlatformStage(nodes: 5);
+
+        string?[] left = stage.Stop(Seconds(1), Node(1), Node(2));
+
+        Assert.All(left, text => Assert.Matches("^g0, .*would lose the majority", text));
+        stage.Cluster.RunFor(Seconds(120));
+        stage.Cluster.StartNode(Node(2));
+        stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(2)) && stage.IsWhole, Seconds(70), "all is whole");
+        stage.RequireData();
+    }
+
+    [Fact]
+    public void Two_of_three_nodes_stop_at_once_and_no_group_shrinks()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        GroupDescriptor[] before = stage.Groups;
+
+        Assert.Contains(stage.Stop(Node(1), Node(2)), text => text?.Contains("will have no majority") == true);
+
+        stage.Cluster.RunFor(Seconds(100));
+        Assert.Equal(before, stage.Groups);
+        Assert.Contains("no majority", stage.Cluster.Nodes[Node(3)].WhyNotRedundant);
+    }
+
+    [Fact]
+    public void A_restart_within_half_a_minute_copies_nothing_and_shows_as_a_missing_replica()
+    {
+        var stage = new PlatformStage(nodes: 5);
+        GroupDescriptor[] before = stage.Groups;
+        Assert.Null(stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
+
+        stage.Stop(Node(1));
+        stage.Cluster.RunFor(Seconds(30));
+        Assert.Matches("^a replica is missing in g0, .*no answer comes from node-1, and the cluster waits 1. s more",
+            stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
+        Assert.True(stage.Cluster.IsReady(Node(5)));
+        stage.Cluster.StartNode(Node(1));
+        stage.Cluster.RunFor(Seconds(30));
+
+        Assert.Equal(before, stage.Groups);
+        Assert.Null(stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(0.3)]
+    public void All_nodes_stop_within_seconds_and_nothing_moves(double secondsApart)
+    {
+        var stage = new PlatformStage(nodes: 5);
+        GroupDescriptor[] before = stage.Groups;
+        StoreCluster cluster = stage.Cluster;
+        TimeSpan start = cluster.Time.Now;
+        Dictionary<NodeName, Running<string?>> stops = [];
+
+        cluster.RunUntil(() =>
+        {
+            while (stops.Count < 5 && cluster.Time.Now >= start + Seconds(stops.Count * secondsApart))
+                stops[Node(stops.Count + 1)] = cluster.BeginStop(Node(stops.Count + 1), Seconds(12));
+            foreach ((NodeName name, Running<string?> stop) in stops)
+                if (stop.HasEnded) cluster.CrashNode(name, CrashLoss.Nothing);
+            return cluster.Nodes.Count == 0;
+        }, Seconds(3), "all nodes have stopped");
+
+        foreach (NodeName name in cluster.Names) cluster.StartNode(name);
+        cluster.RunFor(Seconds(10));
+        Assert.Equal(before, stage.Groups);
+    }
+
+    [Fact]
+    public void A_killed_node_is_rebuilt_after_one_delay_and_forgotten_after_a_longer_one()
+    {
+        var stage = new PlatformStage(nodes: 4, new SelfRepairOptions { ForgetAfter = Seconds(700) });
+        NodeName killed = stage.Cluster.Names.Last(name => name != stage.Cluster.Leader(GroupId.Meta));
+        GroupDescriptor[] before = stage.Groups;
+        stage.Cluster.CrashNode(killed);
+
+        stage.Cluster.RunFor(Seconds(590));
+        Assert.Equal(before, stage.Groups);
+        stage.Cluster.RunFor(Seconds(100));
+        Assert.Equal((true, NodeState.Gone), (stage.IsWhole, stage.StateOf(killed)));
+        stage.Cluster.RunFor(Seconds(15));
+        Assert.Equal(NodeState.Removed, stage.StateOf(killed));
+
+        stage.Cluster.StartNode(killed);
+        stage.Cluster.RunFor(Seconds(5));
+        Assert.Contains("empty data directory", stage.Cluster.Nodes[killed].WhyReplaced);
+    }
+
+    [Fact]
+    public void A_node_is_not_forgotten_while_a_group_has_a_replica_on_it()
+    {
+        var stage = new PlatformStage(nodes: 3, new SelfRepairOptions { ForgetAfter = Seconds(50) });
+        stage.Stop(Node(3));
+        stage.Cluster.RunFor(Seconds(100));
+        Assert.Contains("waits for a node that can take it", stage.Cluster.Nodes[Node(1)].WhyNotRedundant);
+
+        stage.Cluster.StartNode(Node(3));
+        stage.Cluster.RunFor(Seconds(3));
+
+        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(Node(3))));
+    }
+
+    [Fact]
+    public void A_node_that_is_away_for_minutes_of_maintenance_is_not_forgotten()
+    {
+        var stage = new PlatformStage(nodes: 4);
+        stage.Stop(Node(4));
+        stage.Cluster.RunFor(Seconds(200));
+
+        stage.Cluster.StartNode(Node(4));
+
+        stage.Cluster.RunUntil(() => stage.Cluster.IsReady(Node(4)), Seconds(5), "it is ready again");
+        stage.Cluster.RunFor(Seconds(2));
+        Assert.Equal(NodeState.Up, stage.StateOf(Node(4)));
+    }
+
+    [Fact]
+    public void An_empty_disk_waits_while_a_group_has_no_majority_and_is_told_why()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        cluster.CrashNode(Node(2));
+        cluster.CrashNode(Node(3));
+        cluster.LoseDisk(Node(3));
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(20));
+        Assert.Matches("g0 (needs a|has no) majority", cluster.Nodes[Node(3)].WhyNotAdmitted);
+
+        cluster.StartNode(Node(2));
+
+        cluster.RunUntil(() => cluster.IsReady(Node(3)), Seconds(30), "it is refilled");
+        stage.RequireData();
+    }
+
+    [Fact]
+    public void A_setting_keeps_the_refusal_of_an_empty_disk()
+    {
+        StoreCluster cluster = new PlatformStage(nodes: 3, new SelfRepairOptions { RefillsEmptyDisks = false }).Cluster;
+        cluster.CrashNode(Node(3));
+        cluster.LoseDisk(Node(3));
+        cluster.StartNode(Node(3));
+
+        cluster.RunUntil(() => cluster.StartFailure.ContainsKey(Node(3)), Seconds(10), "it is refused");
+
+        Assert.Contains("node replace node-3", cluster.StartFailure[Node(3)].Message);
+    }
+
+    [Fact]
+    public void A_short_start_without_its_disk_does_not_cost_a_node_that_disk_later()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        SimulatedDisk own = cluster.Disks[Node(3)];
+        cluster.CrashNode(Node(3));
+        cluster.LoseDisk(Node(3));
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(1));
+        cluster.CrashNode(Node(3));
+        cluster.RunFor(Seconds(20));
+
+        cluster.Disks[Node(3)] = own;
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(3));
+
+        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(Node(3))));
+    }
+
+    [Fact]
+    public void A_directory_that_comes_back_after_its_name_was_refilled_is_refused()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        SimulatedDisk old = cluster.Disks[Node(3)];
+        cluster.CrashNode(Node(3));
+        stage.StartEmpty(Node(3));
+        cluster.CrashNode(Node(3));
+
+        cluster.Disks[Node(3)] = old;
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(5));
+
+        Assert.Contains("out of date", cluster.Nodes[Node(3)].WhyReplaced);
+        Assert.False(cluster.IsReady(Node(3)));
+        stage.RequireData();
+    }
+
+    [Fact]
+    public void A_repeated_replacement_spares_the_new_disk_even_under_another_controller()
+    {
+        var stage = new PlatformStage(nodes: 5);
+        StoreCluster cluster = stage.Cluster;
+        StoreId lost = cluster.Nodes[Node(5)].Storage.StoreId;
+        var repeat = new ReplaceNodeRequest(Node(5)) { Store = lost, IsRepeat = true };
+        cluster.CrashNode(Node(5));
+        stage.StartEmpty(Node(5));
+        cluster.CrashNode(Node(5));
+        NodeName controller = cluster.Leader(GroupId.Meta);
+        cluster.CrashNode(controller);
+        cluster.StartNode(controller);
+        cluster.RunFor(Seconds(20));
+
+        Assert.Equal("node-5 is back with a new disk", cluster.Administer(repeat).Text);
+        Assert.Equal(NodeState.Suspect, stage.StateOf(Node(5)));
+    }
+}

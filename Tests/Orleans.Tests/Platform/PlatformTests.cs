@@ -1,0 +1,131 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+using Xunit.Abstractions;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Real processes come and go under steady calls, and nobody runs kv.</summary>
+[Collection(nameof(PlatformTests))]
+[CollectionDefinition(nameof(PlatformTests), DisableParallelization = true)]
+public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
+{
+    private readonly CounterPlatform _platform = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        output.WriteLine($"time: {_platform.Summary}");
+        await _platform.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Every_silo_is_replaced_by_an_empty_one()
+    {
+        await _platform.BeginAsync(silos: 3);
+
+        // Stop first, with the old name and the old seat.
+        await _platform.StopAsync("s0");
+        Directory.Delete(_platform.DirectoryOf("s0"), recursive: true);
+        await _platform.StartAsync("s0", _platform.Seeds[0]);
+
+        // Stop first, with a new name and a seat that is not listed.
+        await _platform.StopAsync("s1");
+        await _platform.StartAsync("n1");
+
+        // Start first. The last original seed is gone after this, so the table must have moved.
+        await _platform.StartAsync("n2");
+        await _platform.StopAsync("s2");
+
+        if (Effort.IsThorough)
+        {
+            await _platform.ReachAsync("n2", "Healthy");
+            Assert.Equal(["n1", "n2", "s0"], await _platform.AskAsync(async client =>
+            {
+                IReadOnlyList<NodeStatus> nodes = [];
+                await RaftTestCluster.WaitAsync("the old names are forgotten", async () =>
+                    (nodes = (await client.Get<IClusterAdministration>().GetStatusAsync()).Nodes).Count == 3);
+                return nodes.Select(node => node.Node.Value).Order().ToArray();
+            }));
+        }
+        await _platform.CheckAsync();
+    }
+
+    [Fact]
+    public async Task Silos_without_data_are_killed_and_the_store_notices_nothing()
+    {
+        await _platform.BeginAsync(silos: 3);
+        string[] guests = ["g0", "g1", "g2"];
+        await Task.WhenAll(guests.Select(name => _platform.StartAsync(name, null, "OrleansRaft:StoresData=false")));
+
+        await _platform.KillAsync(guests);
+
+        Assert.DoesNotContain(guests, name => Directory.Exists(_platform.DirectoryOf(name)));
+        Assert.Equal(["s0", "s1", "s2"], (await _platform.StatusAsync()).Nodes.Select(node => node.Node.Value).Order());
+        await _platform.ReachAsync("s0", "Healthy");
+        await _platform.CheckAsync();
+    }
+
+    [ThoroughFact]
+    public async Task Two_of_five_silos_stop_at_once_with_100_MB()
+    {
+        // The limit is long, because this machine may be slow. The time that the stop took is printed.
+        await _platform.BeginAsync(silos: 5, "OrleansRaft:StopWithin=100", "shutdownTimeoutSeconds=150");
+        byte[] value = new byte[500_000];
+        await _platform.AskAsync(async client =>
+        {
+            for (int i = 0; i < 200; i++) await client.Get<IKeyValueStore>().PutAsync(KeyOf(i), value);
+            return true;
+        });
+        long start = TimeProvider.System.GetTimestamp();
+
+        string log = await _platform.StopAsync("s0", "s1");
+
+        output.WriteLine($"time: the stop took {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s");
+        Assert.DoesNotContain("majority", log);
+        Assert.Equal(200, await _platform.AskAsync(async client => (await Task.WhenAll(Enumerable.Range(0, 200)
+            .Select(i => client.Get<IKeyValueStore>().GetAsync(KeyOf(i))))).Count(row => row is not null)));
+        await _platform.ReachAsync("s2", "Degraded");
+        await _platform.ReachAsync("s2", "Healthy");
+        output.WriteLine($"time: whole after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s");
+        await _platform.CheckAsync();
+
+        static byte[] KeyOf(int number) => [(byte)"#A[z"[number % 4], (byte)number];
+    }
+
+    [ThoroughFact]
+    public async Task Restarts_copy_nothing_and_a_killed_silo_is_rebuilt_and_forgotten()
+    {
+        await _platform.BeginAsync(silos: 4);
+        string before = "";
+        await RaftTestCluster.WaitAsync("the replicas are spread", async () =>
+            (before = await ReplicasAsync()).Split("s3").Length == 4 && !before.Contains("Learner")
+                && !before.Contains("going") && !before.Contains("coming"));
+
+        await _platform.StopAsync("s0");
+        await _platform.StartAsync("s0", _platform.Seeds[0]);
+        Assert.Equal(before, await ReplicasAsync());
+
+        await _platform.StopAsync("s0", "s1", "s2", "s3");
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => _platform.StartAsync($"s{number}",
+            number < 3 ? _platform.Seeds[number] : null, "OrleansRaft:GoneAfter=15", "OrleansRaft:ForgetAfter=20")));
+        Assert.Equal(before, await ReplicasAsync());
+
+        await _platform.KillAsync("s1");
+        await RaftTestCluster.WaitAsync("s1 is forgotten",
+            async () => (await _platform.StatusAsync()).Nodes.Count == 3);
+        Assert.DoesNotContain("s1", await ReplicasAsync());
+        await _platform.ReachAsync("s0", "Healthy");
+        await _platform.CheckAsync();
+    }
+
+    private async Task<string> ReplicasAsync() => string.Join(' ', (await _platform.StatusAsync()).Members
+        .Where(group => group.Descriptor.Group != GroupId.Meta).SelectMany(group => group.Descriptor.Replicas)
+        .Select(replica => $"{replica.Id}:{replica.Node}:{replica.Role}"));
+
+    private sealed class ThoroughFactAttribute : FactAttribute
+    {
+        public ThoroughFactAttribute() => Skip = Effort.IsThorough ? null : "It takes a minute: use --thorough.";
+    }
+}

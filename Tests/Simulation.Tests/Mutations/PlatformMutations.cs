@@ -1,0 +1,60 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.KeyValue.Tests;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.PlatformStage;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.Mutations;
+
+/// <summary>Deliberate bugs in how a cluster follows a platform that stops and replaces its nodes.</summary>
+public sealed class PlatformMutations
+{
+    [Fact]
+    public void Detects_two_stops_that_are_agreed_as_if_each_were_alone() => Mutation.IsFound(
+        FaultPoint.StopIgnoresOtherStops, "has lost its majority", faults =>
+        {
+            var stage = new PlatformStage(nodes: 5, faults: faults);
+            stage.Stop(Node(1), Node(2));
+            stage.RequireMajorities();
+        });
+
+    [Fact]
+    public void Detects_a_new_node_that_is_ready_before_it_has_the_data() => Mutation.IsFound(
+        FaultPoint.ReadyBeforeFilled, "has lost its majority", faults =>
+        {
+            var stage = new PlatformStage(nodes: 3, faults: faults);
+            stage.Cluster.CrashNode(Node(3));
+            stage.Cluster.RunFor(Seconds(1));
+            stage.StartEmpty(Node(4));
+            stage.Cluster.CrashNode(Node(2));
+            stage.RequireMajorities();
+            stage.RequireData();
+        });
+
+    [Fact]
+    public void Detects_a_second_cluster_formed_by_a_founder_that_lost_its_disk() => Mutation.IsFound(
+        FaultPoint.EmptyNodeFormsAnew, "belongs to a second cluster", faults =>
+        {
+            // The cluster grows from one node, which needs nobody's consent to form a cluster.
+            StoreCluster cluster = new PlatformStage(nodes: 1, faults: faults).Cluster;
+            cluster.StartJoiningNode(Node(2));
+            cluster.StartJoiningNode(Node(3));
+            cluster.RunFor(Seconds(20));
+            cluster.CrashNode(Node(1));
+            cluster.LoseDisk(Node(1));
+            cluster.StartNode(Node(1));
+            cluster.RunUntil(() => cluster.IsFormed(Node(1)), Seconds(30), "the founder is back");
+            Assert.True(cluster.Nodes[Node(1)].Formation.Cluster == cluster.Nodes[Node(2)].Formation.Cluster,
+                "node-1 belongs to a second cluster");
+        });
+
+    [Fact]
+    public void Detects_a_stopped_node_whose_replicas_are_never_rebuilt() => Mutation.IsFound(
+        FaultPoint.StoppedNodeAwaitedForEver, "every group is whole", faults =>
+        {
+            var stage = new PlatformStage(nodes: 4, faults: faults);
+            stage.Stop(Node(1));
+            stage.Cluster.RunUntil(() => stage.IsWhole, Seconds(60), "every group is whole");
+        });
+}
