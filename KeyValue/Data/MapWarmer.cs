@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// command would wait for memory several times in turn. This only saves time, and never changes what a command does.
 /// </summary>
 /// <remarks>
-/// Reads count as commands here. A read searches the tree again, now in the cache; a write can skip that search.
+/// Reads count as commands here. Each command searches the tree again, which is now in the cache.
 /// </remarks>
 internal sealed class MapWarmer
 {
@@ -22,9 +22,6 @@ internal sealed class MapWarmer
 
     /// <summary>Whether an added command is still to be run.</summary>
     public bool HasNext => _begun < _count;
-
-    /// <summary>The leaf for the current command's first key; empty if it is unknown.</summary>
-    public LeafHint Hint => _begun == 0 ? default : _places[_begun - 1].Hint;
 
     /// <summary>
     /// Prefetches the start of an entry. It has usually left the cache while it waited for its commit.
@@ -44,7 +41,7 @@ internal sealed class MapWarmer
     public void Add(OrderedMap map, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key)
     {
         source.Overlaps(key, out int start);
-        _places[_count++] = new Place { Map = map, Next = map.Root, KeyStart = start, KeyLength = key.Length };
+        _places[_count++] = new Place { Next = map.Root, KeyStart = start, KeyLength = key.Length };
     }
 
     /// <summary>Adds a command that has no key.</summary>
@@ -59,7 +56,7 @@ internal sealed class MapWarmer
         }
         foreach (ref Place place in places)
         {
-            if (place.Hint.Leaf is { } leaf && place.At >= 0) leaf.FetchValue(place.At);
+            if (place.Leaf is { } leaf && place.At >= 0) leaf.FetchValue(place.At);
         }
     }
 
@@ -85,7 +82,7 @@ internal sealed class MapWarmer
             else if (place.Next is MapLeaf leaf)
             {
                 place.Next = null;
-                place.Hint = place.Map.HintTo(leaf);
+                place.Leaf = leaf;
                 place.At = leaf.Find(key);
                 if (place.At < 0) continue;
                 Prefetch.Bytes(ref leaf.Values[place.At], Unsafe.SizeOf<object>());
@@ -97,11 +94,9 @@ internal sealed class MapWarmer
 
     private struct Place
     {
-        public OrderedMap Map;
-
         /// <summary>The node in which the key is searched next; null once its leaf has been searched.</summary>
         public MapNode? Next;
-        public LeafHint Hint;
+        public MapLeaf? Leaf;
         public int At;
         public int KeyStart;
         public int KeyLength;

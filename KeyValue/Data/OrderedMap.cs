@@ -68,7 +68,7 @@ public sealed partial class OrderedMap
     /// <summary>Gets a key's value, version and deadline. The array is not a copy.</summary>
     internal bool TryGet(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] value, out RowMark mark)
     {
-        MapLeaf leaf = LeafOf(key);
+        MapLeaf leaf = LeafOf(_root, key);
         int found = leaf.Find(key);
         value = found < 0 ? null : leaf.Values[found];
         mark = found < 0 ? default : leaf.MarkAt(found);
@@ -133,8 +133,6 @@ public sealed partial class OrderedMap
     internal static long ArrayBytes(long length) => ArrayOverheadBytes + ((length + 7) & ~7L);
 
     /// <summary>The leaf that a key belongs in.</summary>
-    internal MapLeaf LeafOf(ReadOnlySpan<byte> key) => LeafOf(_root, key);
-
     private static MapLeaf LeafOf(MapNode node, ReadOnlySpan<byte> key)
     {
         while (node is MapBranch branch) node = branch.Children[branch.Bound(key, afterEqual: true)];

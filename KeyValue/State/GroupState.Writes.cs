@@ -53,8 +53,7 @@ public sealed partial class GroupState
 
     private void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
     {
-        OrderedMap rows = _families[(int)family];
-        if (!rows.TryOverwrite(_warmer.Hint, key, value, mark)) rows.Set(key, value, mark);
+        _families[(int)family].Set(key, value, mark);
         _changes?.AddPut(family, key, value, _lastVersion, mark.Version);
     }
 

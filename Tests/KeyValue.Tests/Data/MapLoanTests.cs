@@ -35,28 +35,6 @@ public sealed class MapLoanTests
     }
 
     [Fact]
-    public void A_hint_is_refused_during_a_loan_and_accepted_after_it()
-    {
-        OrderedMap map = Filled();
-        LeafHint hint = map.HintTo(map.LeafOf(KeyOf(0)));
-        map.Lend();
-        Assert.False(map.TryOverwrite(hint, KeyOf(0), BitConverter.GetBytes(1), default));
-        map.EndLoan();
-        Assert.True(map.TryOverwrite(hint, KeyOf(0), BitConverter.GetBytes(1), default));
-    }
-
-    [Fact]
-    public void A_hint_stays_refused_if_its_leaf_was_copied_during_a_loan()
-    {
-        OrderedMap map = Filled();
-        LeafHint hint = map.HintTo(map.LeafOf(KeyOf(0)));
-        map.Lend();
-        Set(map, row: 1, value: 1);
-        map.EndLoan();
-        Assert.False(map.TryOverwrite(hint, KeyOf(0), BitConverter.GetBytes(1), default));
-    }
-
-    [Fact]
     public void Writes_to_both_halves_of_a_cut_leave_a_loan_unchanged()
     {
         OrderedMap map = Filled();
