@@ -28,7 +28,7 @@ internal sealed class GatewayKeys
     /// Marks the keys whose last call got no answer, and other keys that lead to the same silo. Marked keys are avoided
     /// as long as other keys are available, because each unanswered attempt takes the full timeout.
     /// </summary>
-    private readonly bool[] _isSilent = new bool[Keys];
+    private readonly bool[] _isUnanswered = new bool[Keys];
     private readonly Dictionary<uint, string> _leaders = [];
 
     /// <summary>For each group, the silos that have failed to serve it since its last successful request.</summary>
@@ -100,7 +100,7 @@ internal sealed class GatewayKeys
         lock (_lock)
         {
             _leadsTo[key] = servedBy;
-            _isSilent[key] = false;
+            _isUnanswered[key] = false;
             _takesBundles[key] = takesBundles;
             _isWitness[key] = isWitness;
             if (leader is not null) _leaders[group] = leader;
@@ -123,7 +123,7 @@ internal sealed class GatewayKeys
             {
                 if (i != key && (silo is null || _leadsTo[i] != silo)) continue;
                 _leadsTo[i] = null;
-                _isSilent[i] = true;
+                _isUnanswered[i] = true;
             }
         }
     }
@@ -135,7 +135,7 @@ internal sealed class GatewayKeys
         for (int i = 0; i < _used; i++)
         {
             _next = (_next + 1) % _used;
-            if (!_isSilent[_next] && !(_leadsTo[_next] is { } silo && unable?.Contains(silo) == true)) return _next;
+            if (!_isUnanswered[_next] && !(_leadsTo[_next] is { } silo && unable?.Contains(silo) == true)) return _next;
         }
         // No known key is usable. Give all silos another chance, and try a new key.
         _unable.Remove(group);

@@ -22,7 +22,7 @@ internal sealed class SiloVersions(IClusterManifestProvider manifests, SiloAddre
 }
 
 /// <summary>Marks a grain class in the manifest that Orleans shows to other silos. Silos of 0.1.0 lack the
-/// mark.</summary>
+/// attribute.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProviderAttribute
 {

@@ -34,7 +34,7 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
         DateTimeOffset answered = TimeProvider.System.GetUtcNow();
         if (view.Node is { Time: { } time } status)
             view = view with { Node = status with { ClockOffset = OffsetOf(time, asked, answered) } };
-        else if (view.Node is { } silent) view = view with { Node = silent with { Version = "0.1.0" } };
+        else if (view.Node is { } old) view = view with { Node = old with { Version = "0.1.0" } };
         return view with { Host = places.HostOfSlot(node) };
     }
 

@@ -17,7 +17,7 @@ internal sealed class FrameWindow
     private readonly Lock _lock = new();
     private int _frames;
     private long _bytes;
-    private bool _isSilent;
+    private bool _isUnanswered;
 
     /// <summary>
     /// Returns true if the next frame may be sent one-way. Otherwise the caller must wait for a reply and pass the
@@ -29,7 +29,7 @@ internal sealed class FrameWindow
         {
             _frames++;
             _bytes += bytes;
-            return !_isSilent && _frames < MaxFrames && _bytes <= MaxBytes;
+            return !_isUnanswered && _frames < MaxFrames && _bytes <= MaxBytes;
         }
     }
 
@@ -38,7 +38,7 @@ internal sealed class FrameWindow
     {
         lock (_lock)
         {
-            _isSilent = !came;
+            _isUnanswered = !came;
             if (came) (_frames, _bytes) = (0, 0);
         }
     }

@@ -17,9 +17,10 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     private ulong _firstSession;
     private ulong _attempts;
 
-    // The highest epoch that any group has reported. A group raises its epoch to abort overdue transactions, and
-    // rejects only decisions with a lower epoch. So the highest value can be used for all groups.
-    private long _epoch;
+    // The highest abort counter that any group has reported. A group raises its abort counter to abort overdue
+    // transactions, and rejects only decisions with a lower abort counter. So the highest value can be used for all
+    // groups.
+    private long _abortCounter;
 
     /// <summary>Remembers the client's first session, whose id makes the ids of its transactions unique.</summary>
     public void NoteSession(SessionId session) => Interlocked.CompareExchange(ref _firstSession, session.Value, 0);
@@ -65,7 +66,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         if (Volatile.Read(ref _firstSession) == 0)
             await SendEarlyStepAsync(deciding, TransactionStep.Forget(default, key.Span), mayWait: true, call);
         Identity identity;
-        lock (_lock) identity = new Identity(new TransactionId(_firstSession, ++_attempts), key, _epoch);
+        lock (_lock) identity = new Identity(new TransactionId(_firstSession, ++_attempts), key, _abortCounter);
 
         TransactionPart[] others = parts[1..];
         bool isPrepared = false;
@@ -80,7 +81,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         if (!isPrepared) return;
 
         // If this throws, only the deciding group knows the outcome. The other groups will ask it.
-        byte[] decision = TransactionStep.Decide(identity.Id, key.Span, identity.Epoch,
+        byte[] decision = TransactionStep.Decide(identity.Id, key.Span, identity.AbortCounter,
             others.Select(static part => part.Content.FindBounds()), deciding.Content);
         try
         {
@@ -96,7 +97,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         if (deciding.HasSucceeded) finisher.Commit(identity.Id, key, others);
         else finisher.Abort(identity.Id, others);
         if (deciding.Answer.Status != AnswerStatus.Aborted) return;
-        lock (_lock) _epoch = Math.Max(_epoch, deciding.Answer.Version.Version);
+        lock (_lock) _abortCounter = Math.Max(_abortCounter, deciding.Answer.Version.Version);
     }
 
     /// <summary>
@@ -124,7 +125,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     {
         long patience = Math.Clamp((long)(call.Deadline - client.Now).TotalMilliseconds, 0, call.PatienceMilliseconds);
         byte[] prepare =
-            TransactionStep.Prepare(identity.Id, identity.DecidingKey.Span, identity.Epoch, patience, part.Content);
+            TransactionStep.Prepare(
+                identity.Id, identity.DecidingKey.Span, identity.AbortCounter, patience, part.Content);
         part.MayHoldLocks = true;
         part.Answer = await SendEarlyStepAsync(part, prepare, mayWait, call);
         part.MayHoldLocks = part.HasSucceeded;
@@ -178,5 +180,5 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         TimeSpan Deadline, long PatienceMilliseconds, bool IsFirstAttempt, bool MayUseReserve, CancellationToken Token);
 
     /// <summary>The values that all steps of one attempt share.</summary>
-    private readonly record struct Identity(TransactionId Id, ReadOnlyMemory<byte> DecidingKey, long Epoch);
+    private readonly record struct Identity(TransactionId Id, ReadOnlyMemory<byte> DecidingKey, long AbortCounter);
 }

@@ -41,7 +41,7 @@ public ref struct AnswerBatchReader
     /// <summary>The new session in a SessionOpened answer.</summary>
     public readonly SessionId Session => Require(AnswerStatus.SessionOpened) ? new SessionId(_number) : default;
 
-    /// <summary>The version in a Committed, Conflict or Row answer, or the epoch in an Aborted one.</summary>
+    /// <summary>The version in a Committed, Conflict or Row answer, or the abort counter in an Aborted one.</summary>
     internal readonly FoundVersion Version => new((long)_number, _detail);
 
     /// <summary>The group's descriptor in a WrongRange answer. Decoded on every call.</summary>

@@ -78,10 +78,10 @@ public sealed class AnswerBatchWriter
     }
 
     /// <summary>Adds <see cref="AnswerStatus.Aborted"/>.</summary>
-    internal void AddAborted(long epoch)
+    internal void AddAborted(long abortCounter)
     {
         _buffer.Byte((byte)AnswerStatus.Aborted);
-        _buffer.Varint((ulong)epoch);
+        _buffer.Varint((ulong)abortCounter);
         Count++;
     }
 

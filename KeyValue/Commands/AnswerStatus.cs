@@ -30,11 +30,9 @@ public enum AnswerStatus : byte
     SessionExpired = 7,
 
     /// <summary>
-    /// The group cannot serve these keys now; nothing was applied. Carries the group's descriptor. If the descriptor's
-    /// range does contain all the keys, then one of them is locked by a transaction or is about to expire. There is no
-    /// separate status for locks, because clients of version 0.1.0 already react to WrongRange correctly: they wait and
-    /// retry. For a write, the session records this answer, so the group never applies anything under that sequence
-    /// number.
+    /// The keys are outside the group's range; nothing was applied. Carries the group's descriptor. For a write, the
+    /// session records this answer, so the group never applies anything under that sequence number. If the descriptor
+    /// does contain all the keys, this is a <see cref="LockedAnswer"/>.
     /// </summary>
     WrongRange = 8,
 
@@ -90,9 +88,9 @@ public enum AnswerStatus : byte
     Row = 20,
 
     /// <summary>
-    /// The Decide step arrived after the group had raised its epoch, so this attempt can never commit. Carries the
-    /// epoch to use for the next attempt. The session need not record this answer: the epoch never decreases, so a
-    /// retry is rejected too.
+    /// The Decide step arrived after the group had raised its abort counter, so this attempt can never commit. Carries
+    /// the abort counter to use for the next attempt. The session need not record this answer: the abort counter never
+    /// decreases, so a retry is rejected too.
     /// </summary>
     Aborted = 21,
 }

@@ -4,30 +4,30 @@ namespace Orleans.Raft.KeyValue;
 public static partial class Operation
 {
     /// <summary>The highest version to which a restore may raise a group. It leaves room for later writes.</summary>
-    internal const long MaxVersionFloor = long.MaxValue / 2;
+    internal const long MaxBaseVersion = long.MaxValue / 2;
 
     /// <inheritdoc cref="OperationKind.RaiseVersions"/>
     /// <param name="range">The group must own all of it.</param>
-    internal static byte[] RaiseVersions(long floor, KeyRange range)
+    internal static byte[] RaiseVersions(long baseVersion, KeyRange range)
     {
         ByteBuffer buffer = Start(OperationKind.RaiseVersions);
-        buffer.Varint((ulong)floor);
+        buffer.Varint((ulong)baseVersion);
         buffer.Block(range.Start.Span);
         buffer.Block(range.End.Span);
         return buffer.ToArray();
     }
 
     /// <inheritdoc cref="OperationKind.Load"/>
-    /// <param name="floor">
-    /// The version floor of the restore. An existing row with a higher version was written after the restore began, and
+    /// <param name="baseVersion">
+    /// The base version of the restore. An existing row with a higher version was written after the restore began, and
     /// is not overwritten.
     /// </param>
     /// <param name="scratch">A buffer to work in.</param>
-    internal static byte[] Load(long floor, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch)
+    internal static byte[] Load(long baseVersion, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch)
     {
         scratch.Clear();
         scratch.Byte((byte)OperationKind.Load);
-        scratch.Varint((ulong)floor);
+        scratch.Varint((ulong)baseVersion);
         foreach (ref readonly BackupRow row in rows) row.Write(scratch);
         return scratch.ToArray();
     }

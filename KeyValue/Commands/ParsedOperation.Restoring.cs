@@ -3,10 +3,10 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The writes of a restore.</content>
 internal ref partial struct ParsedOperation
 {
-    /// <summary>Puts the version floor into <see cref="Number"/>, and the first key into <see cref="Key"/>.</summary>
+    /// <summary>Puts the base version into <see cref="Number"/>, and the first key into <see cref="Key"/>.</summary>
     private static AnswerStatus ReadRestoring(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
-        if (!reader.TryPositive(out operation.Number) || operation.Number > Operation.MaxVersionFloor)
+        if (!reader.TryPositive(out operation.Number) || operation.Number > Operation.MaxBaseVersion)
             return AnswerStatus.Malformed;
         if (operation.Kind == OperationKind.RaiseVersions)
         {

@@ -21,8 +21,8 @@ internal ref struct TransactionStep
     /// </summary>
     public ReadOnlySpan<byte> Key;
 
-    /// <summary>The transaction can commit only while the deciding group's epoch is not above this.</summary>
-    public long Epoch;
+    /// <summary>The transaction can commit only while the deciding group's abort counter is not above this.</summary>
+    public long AbortCounter;
 
     /// <summary>In a prepare: how long the group waits for the client before it resolves the transaction.</summary>
     public long PatienceMilliseconds;
@@ -38,24 +38,24 @@ internal ref struct TransactionStep
 
     /// <inheritdoc cref="OperationKind.Prepare"/>
     public static byte[] Prepare(
-        TransactionId id, ReadOnlySpan<byte> decidingKey, long epoch, long patienceMilliseconds,
+        TransactionId id, ReadOnlySpan<byte> decidingKey, long abortCounter, long patienceMilliseconds,
         TransactionContent part)
     {
         ByteBuffer buffer = Start(OperationKind.Prepare, id, decidingKey, part);
-        buffer.Varint((ulong)epoch);
+        buffer.Varint((ulong)abortCounter);
         buffer.Varint((ulong)patienceMilliseconds);
         Operation.WriteContent(buffer, part.Conditions, part.Writes);
         return buffer.ToArray();
     }
 
     /// <inheritdoc cref="OperationKind.Decide"/>
-    public static byte[] Decide(TransactionId id, ReadOnlySpan<byte> decidingKey, long epoch,
+    public static byte[] Decide(TransactionId id, ReadOnlySpan<byte> decidingKey, long abortCounter,
         IEnumerable<KeyBounds> prepared, TransactionContent part)
     {
         var parts = new ByteBuffer(OverheadBytes);
         foreach (KeyBounds bounds in prepared) bounds.Write(parts);
         ByteBuffer buffer = Start(OperationKind.Decide, id, decidingKey, part);
-        buffer.Varint((ulong)epoch);
+        buffer.Varint((ulong)abortCounter);
         buffer.Block(parts.Written);
         Operation.WriteContent(buffer, part.Conditions, part.Writes);
         return buffer.ToArray();
@@ -75,10 +75,10 @@ internal ref struct TransactionStep
         Start(OperationKind.Forget, id, decidingKey).ToArray();
 
     /// <inheritdoc cref="OperationKind.Resolve"/>
-    public static byte[] Resolve(TransactionId id, ReadOnlySpan<byte> decidingKey, long epoch)
+    public static byte[] Resolve(TransactionId id, ReadOnlySpan<byte> decidingKey, long abortCounter)
     {
         ByteBuffer buffer = Start(OperationKind.Resolve, id, decidingKey);
-        buffer.Varint((ulong)epoch);
+        buffer.Varint((ulong)abortCounter);
         return buffer.ToArray();
     }
 
@@ -104,8 +104,8 @@ internal ref struct TransactionStep
             IsCommitted = committed == 1;
             return committed <= 1 && Key.SequenceCompareTo(End) < 0;
         }
-        // The epoch must leave room to be incremented.
-        if (!reader.TryPositive(out Epoch) || Epoch == long.MaxValue) return false;
+        // The abort counter must leave room to be incremented.
+        if (!reader.TryPositive(out AbortCounter) || AbortCounter == long.MaxValue) return false;
         if (kind == OperationKind.Decide) return reader.TryBlock(out Parts);
         return kind == OperationKind.Resolve
             || (reader.TryPositive(out PatienceMilliseconds) && PatienceMilliseconds <= MaxPatienceMilliseconds);

@@ -6,14 +6,14 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The encoding of merge reports, and of the content that one group sends to the other.</content>
 internal static partial class ControlFrame
 {
-    private static readonly MergeId LevelMark = new(ulong.MaxValue);
+    private static readonly MergeId LevelTag = new(ulong.MaxValue);
 
-    private static void Write(ByteBuffer buffer, in MergeMarks marks)
+    private static void Write(ByteBuffer buffer, in MergeProgress progress)
     {
-        buffer.Varint(marks.Last.Value);
-        buffer.Flag(marks.HasTaken);
-        buffer.Varint(marks.Frozen.Value);
-        buffer.Varint(marks.Incoming.Value);
+        buffer.Varint(progress.Last.Value);
+        buffer.Flag(progress.HasTaken);
+        buffer.Varint(progress.Frozen.Value);
+        buffer.Varint(progress.Incoming.Value);
     }
 
     private static void Write(ByteBuffer buffer, MergePart part)
@@ -37,13 +37,13 @@ internal static partial class ControlFrame
         buffer.Text(reply.Text);
     }
 
-    private static bool TryReadMarks(ref ByteReader reader, out MergeMarks marks)
+    private static bool TryReadProgress(ref ByteReader reader, out MergeProgress progress)
     {
-        marks = default;
+        progress = default;
         if (!TryMerge(ref reader, out MergeId last) || !reader.TryFlag(out bool hasTaken)
             || !TryMerge(ref reader, out MergeId frozen) || !TryMerge(ref reader, out MergeId incoming))
             return false;
-        marks = new MergeMarks(last, hasTaken, frozen, incoming);
+        progress = new MergeProgress(last, hasTaken, frozen, incoming);
         return true;
     }
 
@@ -57,7 +57,7 @@ internal static partial class ControlFrame
         buffer.Varint((ulong)(report.MergeTroubles.Count + (report.Level > 0 ? 1 : 0)));
         foreach (MergeTrouble trouble in report.MergeTroubles) Write(buffer, trouble);
         if (report.Level > 0)
-            Write(buffer, new MergeTrouble(LevelMark, report.Level.ToString(CultureInfo.InvariantCulture)));
+            Write(buffer, new MergeTrouble(LevelTag, report.Level.ToString(CultureInfo.InvariantCulture)));
     }
 
     private static void Write(ByteBuffer buffer, MergeTrouble trouble)
@@ -76,7 +76,7 @@ internal static partial class ControlFrame
             if (!TryMerge(ref reader, out MergeId merge) || !reader.TryText(out string reason)) return null;
             troubles[i] = new MergeTrouble(merge, reason);
         }
-        if (count == 0 || troubles[^1].Merge != LevelMark) return troubles;
+        if (count == 0 || troubles[^1].Merge != LevelTag) return troubles;
         bool read = int.TryParse(troubles[^1].Reason, NumberStyles.None, CultureInfo.InvariantCulture, out level)
             && level > 0 && troubles[^1].Reason[0] != '0';
         return read ? troubles[..^1] : null;

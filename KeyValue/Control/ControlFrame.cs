@@ -328,11 +328,11 @@ internal static partial class ControlFrame
         for (int i = 0; i < count; i++)
         {
             if (!reader.TryVarint(out ulong id) || !reader.TryFlag(out bool isCaughtUp)
-                || !reader.TryVarint(out ulong silent) || silent > int.MaxValue)
+                || !reader.TryVarint(out ulong unheard) || unheard > int.MaxValue)
                 return false;
-            members.Add(new ModelMember(new ReplicaId(id), isCaughtUp, TimeSpan.FromMilliseconds((long)silent)));
+            members.Add(new ModelMember(new ReplicaId(id), isCaughtUp, TimeSpan.FromMilliseconds((long)unheard)));
         }
-        if (!TryReadMarks(ref reader, out MergeMarks merges)) return false;
+        if (!TryReadProgress(ref reader, out MergeProgress merges)) return false;
         group = new GroupReport(descriptor, new Term(term), bytes, keys,
             BitConverter.Int64BitsToDouble((long)rate), splitKey, members)
         {

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Target">Null if the target has not reported.</param>
 /// <param name="OrderedFor">How long ago the current controller first ordered the merge.</param>
 /// <param name="Trouble">Why the merge cannot succeed; null if no problem is known.</param>
-internal readonly record struct MergeView(MergeMarks? Source, MergeMarks? Target, NodeName? SourceLeader,
+internal readonly record struct MergeView(MergeProgress? Source, MergeProgress? Target, NodeName? SourceLeader,
     NodeName? TargetLeader, TimeSpan OrderedFor, string? Trouble);
 
 internal enum MergeAction

@@ -44,7 +44,7 @@ internal sealed partial class MetaRegistry
         {
             if (node.Row.Intent == NodeIntent.Removed && !used.Contains(node.Row.Name)) continue;
             if (_faults.Has(FaultPoint.LevelRisesTooEarly) && node.Level == 0) continue;
-            known = Math.Min(known, SilentFor(node, now) < _options.SuspectAfter ? node.Level : 0);
+            known = Math.Min(known, UnheardFor(node, now) < _options.SuspectAfter ? node.Level : 0);
         }
         return known;
     }

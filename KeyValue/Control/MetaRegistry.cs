@@ -184,7 +184,7 @@ internal sealed partial class MetaRegistry
 
     public ClusterModel Model(TimeSpan now) => new(
         [.. _nodes.Values.Select(node => Complete(
-            new ModelNode(node.Row.Name, node.Row.Zone, node.Row.Intent, SilentFor(node, now)), now))],
+            new ModelNode(node.Row.Name, node.Row.Zone, node.Row.Intent, UnheardFor(node, now)), now))],
         [.. _groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
 
     /// <summary>
@@ -204,7 +204,7 @@ internal sealed partial class MetaRegistry
 
     /// <summary>Whether a node has reported recently, even if it is draining or removed.</summary>
     public bool Reports(NodeName node, TimeSpan now) =>
-        _nodes.TryGetValue(node, out NodeEntry? entry) && SilentFor(entry, now) < _options.SuspectAfter;
+        _nodes.TryGetValue(node, out NodeEntry? entry) && UnheardFor(entry, now) < _options.SuspectAfter;
 
     /// <summary>A group that has a replica on a node, and no majority of voters that report; null if there is none.
     /// </summary>
@@ -250,10 +250,10 @@ internal sealed partial class MetaRegistry
     }
 
     /// <summary>The time since the node's last report. A node that has never reported counts as suspected.</summary>
-    private TimeSpan SilentFor(NodeEntry node, TimeSpan now)
+    private TimeSpan UnheardFor(NodeEntry node, TimeSpan now)
     {
-        TimeSpan silent = now - node.HeardAt;
-        return node.HasReported || silent >= _options.SuspectAfter ? silent : _options.SuspectAfter;
+        TimeSpan unheard = now - node.HeardAt;
+        return node.HasReported || unheard >= _options.SuspectAfter ? unheard : _options.SuspectAfter;
     }
 
     private ModelGroup ModelOf(GroupEntry entry, TimeSpan now)
@@ -267,7 +267,7 @@ internal sealed partial class MetaRegistry
             Bytes = report?.Bytes ?? 0,
             OperationsPerSecond = report?.OperationsPerSecond ?? 0,
             LoadSplitKey = report?.LoadSplitKey,
-            // A suspected member is assumed to stay silent until the next report.
+            // A suspected member is assumed to stay unheard until the next report.
             Members = report is null ? [] : [.. report.Members.Select(member =>
                 member.SilentFor >= _options.SuspectAfter
                     ? member with { SilentFor = member.SilentFor + age }

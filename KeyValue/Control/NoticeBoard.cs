@@ -21,8 +21,9 @@ public enum NodeSigns
 }
 
 /// <summary>
-/// The notices that one node has heard from all nodes, and the waits for silent nodes that follow from them. Every node
-/// keeps them, so that a new controller knows them too. Losing them only makes the cluster wait longer. Thread-safe.
+/// The notices that one node has heard from all nodes, and the waits for unheard nodes that follow from them. Every
+/// node keeps them, so that a new controller knows them too. Losing them only makes the cluster wait longer.
+/// Thread-safe.
 /// </summary>
 internal sealed class NoticeBoard(NodeName self, ControllerOptions options, SelfRepairOptions repair,
     NodeLiveness liveness, Func<NodeName, NodeSigns>? signs, FaultPoints faults)
@@ -86,18 +87,18 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
             IsUnheard = IsUnheard(node.Name),
         };
         if (node.SilentFor < options.Placement.SuspectAfter) return node;
-        // A node that was never heard here fell silent before this one started.
-        TimeSpan silentSince = liveness.HasEverHeard(node.Name)
-            ? now - liveness.SilenceOf(node.Name)
+        // A node that was never heard here stopped sending before this one started.
+        TimeSpan unheardSince = liveness.HasEverHeard(node.Name)
+            ? now - liveness.UnheardFor(node.Name)
             : -options.Placement.SuspectAfter;
-        return WithWaits(node, lastArrival - silentSince, signs?.Invoke(node.Name) ?? NodeSigns.None);
+        return WithWaits(node, lastArrival - unheardSince, signs?.Invoke(node.Name) ?? NodeSigns.None);
     }
 
     /// <param name="arrival">When a node was last new, counted from this node's last word; null if none was.</param>
     private ModelNode WithWaits(ModelNode node, TimeSpan? arrival, NodeSigns known)
     {
         PlacementOptions placement = options.Placement;
-        // A new node that got ready just before this one fell silent did not arrive to fill its place.
+        // A new node that got ready just before this one was last heard did not arrive to fill its place.
         bool hasSuccessor = arrival > 2 * options.ReportInterval;
         bool isAddressTaken = known.HasFlag(NodeSigns.AddressTaken);
         TimeSpan afterStop = Shortest(repair.GoneAfterStop, placement.GoneAfter);
@@ -112,7 +113,7 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
             : hasSuccessor && isAddressTaken ? TimeSpan.Zero
             : hasSuccessor || wasStartedFirst ? Shortest(repair.GoneAfterStop, longest)
             : longest;
-        // A new controller takes a node that has not reported yet for silent, so its liveness must have ceased too.
+        // A new controller takes a node that has not reported yet for unheard, so its liveness must have ceased too.
         return node.IsUnheard ? node with { GoneAfter = goneAfter, ForgetAfter = forgetAfter } : node;
     }
 

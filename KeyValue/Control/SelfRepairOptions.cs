@@ -10,7 +10,7 @@ public sealed record SelfRepairOptions
     public TimeSpan GoneAfterStop { get; init; } = TimeSpan.FromSeconds(40);
 
     /// <summary>
-    /// A node that has been silent for this long, and has no replica left, is removed from the cluster. Its directory
+    /// A node that has been unheard for this long, and has no replica left, is removed from the cluster. Its directory
     /// is refused from then on. A node whose place a new one has taken is removed after <see cref="GoneAfterStop"/>.
     /// Null for never. Default 1 day.
     /// </summary>

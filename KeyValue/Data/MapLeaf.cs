@@ -37,13 +37,13 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     /// <summary>Takes over the right to overwrite values from the lent leaf that this one copies.</summary>
     public void InheritOwnership(MapLeaf lent) => _ownership = lent._ownership.ForCopy();
 
-    public RowMark MarkAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
+    public RowHeader HeaderAt(int at) => new(_versions[at], _deadlines?[at] ?? 0);
 
     /// <summary>Replaces a value with a copy of the given one, and returns the growth in bytes.</summary>
     /// <param name="isLent">Whether the map has a lent snapshot.</param>
-    public int SetValue(int at, ReadOnlySpan<byte> value, RowMark mark, bool isLent)
+    public int SetValue(int at, ReadOnlySpan<byte> value, RowHeader header, bool isLent)
     {
-        SetMark(at, mark);
+        SetHeader(at, header);
         ref byte[] present = ref Values[at];
         int length = present.Length;
         Bytes += value.Length - length;
@@ -65,17 +65,17 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     public void FetchKey(int at) => Prefetch.Part(Keys[at], 0, FetchedKeyBytes);
 
     /// <summary>Prefetches a row's version.</summary>
-    public void FetchMark(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));
+    public void FetchHeader(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
-    public void Insert(int at, byte[] key, byte[] value, RowMark mark)
+    public void Insert(int at, byte[] key, byte[] value, RowHeader header)
     {
         Bytes += key.Length + value.Length;
         OpenGap(Values, at, Count);
         Values[at] = value;
         OpenGap<ulong>(_versions, at, Count);
         if (_deadlines is not null) OpenGap<long>(_deadlines, at, Count);
-        SetMark(at, mark);
+        SetHeader(at, header);
         _ownership.Insert(at);
         InsertKey(at, key);
     }
@@ -98,7 +98,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         right.AddKeys(Keys[middle..Count]);
         Values[middle..Count].CopyTo(right.Values);
         Values[middle..Count].Clear();
-        right.CopyMarks(this, middle, Count, 0);
+        right.CopyHeaders(this, middle, Count, 0);
         _deadlines?.AsSpan(middle).Clear();
         right._ownership = _ownership.CutFrom(middle);
         CutKeys(middle);
@@ -124,7 +124,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         var part = new MapLeaf(Stamp);
         part.AddKeys(Keys[first..end]);
         Values[first..end].CopyTo(part.Values);
-        part.CopyMarks(this, first, end, 0);
+        part.CopyHeaders(this, first, end, 0);
         part.Bytes = part.BytesOf(0, part.Count);
         return part;
     }
@@ -133,7 +133,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     public void Merge(MapLeaf next)
     {
         next.Values[..next.Count].CopyTo(Values[Count..]);
-        CopyMarks(next, 0, next.Count, Count);
+        CopyHeaders(next, 0, next.Count, Count);
         // A leaf with another stamp may be shared with a snapshot, and so may its values.
         if (next.Stamp == Stamp) _ownership.Append(next._ownership, Count);
         Bytes += next.Bytes;
@@ -161,10 +161,10 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         MeasureDeadlines();
     }
 
-    private void SetMark(int at, RowMark mark)
+    private void SetHeader(int at, RowHeader header)
     {
-        _versions[at] = mark.Version;
-        if (mark.DeadlineMilliseconds != 0) SetDeadline(at, mark.DeadlineMilliseconds);
+        _versions[at] = header.Version;
+        if (header.DeadlineMilliseconds != 0) SetDeadline(at, header.DeadlineMilliseconds);
         else if (_deadlines is not null) _deadlines[at] = 0;
     }
 
@@ -176,7 +176,7 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     }
 
     /// <summary>Copies versions and deadlines from a range of another leaf into unused slots of this one.</summary>
-    private void CopyMarks(MapLeaf source, int first, int end, int to)
+    private void CopyHeaders(MapLeaf source, int first, int end, int to)
     {
         ((ReadOnlySpan<ulong>)source._versions)[first..end].CopyTo(((Span<ulong>)_versions)[to..]);
         if (source._deadlines is null) return;

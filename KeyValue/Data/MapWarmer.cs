@@ -86,7 +86,7 @@ internal sealed class MapWarmer
                 place.At = leaf.Find(key);
                 if (place.At < 0) continue;
                 Prefetch.Bytes(ref leaf.Values[place.At], Unsafe.SizeOf<object>());
-                leaf.FetchMark(place.At);
+                leaf.FetchHeader(place.At);
             }
         }
         return goesOn;

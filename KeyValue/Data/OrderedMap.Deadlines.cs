@@ -58,7 +58,7 @@ public sealed partial class OrderedMap
         if (node is MapLeaf leaf)
         {
             for (int i = 0; i < leaf.Count && found.Count < most; i++)
-                if (leaf.MarkAt(i).DeadlineMilliseconds is > 0 and var deadline && deadline <= time)
+                if (leaf.HeaderAt(i).DeadlineMilliseconds is > 0 and var deadline && deadline <= time)
                     found.Add(leaf.Keys[i]);
             leaf.MeasureDeadlines();
             return;

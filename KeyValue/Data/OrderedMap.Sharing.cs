@@ -64,6 +64,6 @@ public sealed partial class OrderedMap
     }
 
     /// <summary>Sets a value in a leaf that the map owns, and returns the growth in bytes.</summary>
-    private int SetValue(MapLeaf leaf, int at, ReadOnlySpan<byte> value, RowMark mark) =>
-        leaf.SetValue(at, value, mark, isLent: _loans > 0);
+    private int SetValue(MapLeaf leaf, int at, ReadOnlySpan<byte> value, RowHeader header) =>
+        leaf.SetValue(at, value, header, isLent: _loans > 0);
 }

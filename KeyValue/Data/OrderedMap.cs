@@ -66,12 +66,12 @@ public sealed partial class OrderedMap
         TryGet(_root, key, out value);
 
     /// <summary>Gets a key's value, version and deadline. The array is not a copy.</summary>
-    internal bool TryGet(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] value, out RowMark mark)
+    internal bool TryGet(ReadOnlySpan<byte> key, [MaybeNullWhen(false)] out byte[] value, out RowHeader header)
     {
         MapLeaf leaf = LeafOf(_root, key);
         int found = leaf.Find(key);
         value = found < 0 ? null : leaf.Values[found];
-        mark = found < 0 ? default : leaf.MarkAt(found);
+        header = found < 0 ? default : leaf.HeaderAt(found);
         return found >= 0;
     }
 
@@ -79,18 +79,18 @@ public sealed partial class OrderedMap
     public bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Set(key, value, default);
 
     /// <inheritdoc cref="Set(ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
-    internal bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
+    internal bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
-        if (_isAscending && TryAddLast(key, value, mark)) return true;
+        if (_isAscending && TryAddLast(key, value, header)) return true;
         _isAscending = false;
         MapPath path = default;
         MapLeaf leaf = OwnLeafFor(key, ref path, out int place, out bool isLast);
         Version++;
-        if (mark.DeadlineMilliseconds != 0) path.NoteDeadline(mark.DeadlineMilliseconds);
+        if (header.DeadlineMilliseconds != 0) path.NoteDeadline(header.DeadlineMilliseconds);
         int found = leaf.Find(key);
         if (found >= 0)
         {
-            int growth = SetValue(leaf, found, value, mark);
+            int growth = SetValue(leaf, found, value, header);
             if (growth != 0) path.Grow(0, growth);
             return false;
         }
@@ -101,9 +101,9 @@ public sealed partial class OrderedMap
         {
             SplitLeaf(ref path, place, isLast, ownKey, ref leaf, ref at);
             // The split may have added a root to the path.
-            if (mark.DeadlineMilliseconds != 0) path.NoteDeadline(mark.DeadlineMilliseconds);
+            if (header.DeadlineMilliseconds != 0) path.NoteDeadline(header.DeadlineMilliseconds);
         }
-        leaf.Insert(at, ownKey, value.ToArray(), mark);
+        leaf.Insert(at, ownKey, value.ToArray(), header);
         path.Grow(1, key.Length + value.Length);
         return true;
     }
@@ -149,15 +149,15 @@ public sealed partial class OrderedMap
 
     /// <summary>Adds a key without a search, if it is above all others and the last leaf has room.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Hot at startup, while the process loads its rows.
-    private bool TryAddLast(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
+    private bool TryAddLast(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
         MapPath path = default;
         MapNode node = Own(ref _root);
         for (; node is MapBranch branch; node = Own(ref branch.Children[branch.Count])) path.Add(branch);
         if (node.Count is 0 or MapNode.Capacity || key.SequenceCompareTo(node.Keys[node.Count - 1]) <= 0) return false;
         Version++;
-        if (mark.DeadlineMilliseconds != 0) path.NoteDeadline(mark.DeadlineMilliseconds);
-        ((MapLeaf)node).Insert(node.Count, key.ToArray(), value.ToArray(), mark);
+        if (header.DeadlineMilliseconds != 0) path.NoteDeadline(header.DeadlineMilliseconds);
+        ((MapLeaf)node).Insert(node.Count, key.ToArray(), value.ToArray(), header);
         path.Grow(1, key.Length + value.Length);
         return true;
     }

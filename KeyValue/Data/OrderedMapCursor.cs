@@ -39,7 +39,7 @@ public sealed class OrderedMapCursor
     public byte[] Value => Leaf.Values[_at];
 
     /// <summary>The current row's version and deadline.</summary>
-    internal RowMark Mark => Leaf.MarkAt(_at);
+    internal RowHeader Header => Leaf.HeaderAt(_at);
 
     private MapLeaf Leaf => _leaf ?? throw new InvalidOperationException("The cursor is not on an entry.");
 

@@ -22,7 +22,7 @@ internal interface INodeWatcher
 /// groups are notified when a node that they watch becomes suspected, comes back or restarts. Thread-safe.
 /// </summary>
 /// <param name="timeout">
-/// How long a peer may be silent. Time during which this node was paused does not count, because it could not receive
+/// How long a peer may be unheard. Time during which this node was paused does not count, because it could not receive
 /// frames.
 /// </param>
 internal sealed class NodeLiveness(TimeSpan timeout)
@@ -75,7 +75,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     }
 
     /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
-    public TimeSpan SilenceOf(NodeName node)
+    public TimeSpan UnheardFor(NodeName node)
     {
         lock (_lock) return _ran - Of(node).HeardAt;
     }

@@ -30,8 +30,8 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     public async Task<long> RunAsync(Action<long, long>? progress = null, CancellationToken cancellationToken = default)
     {
         long total = await CheckBackupAsync(cancellationToken), done = 0;
-        long floor = await client.GetAsync(MarkerKey, default, cancellationToken) is { } marker
-            ? FloorOf(marker)
+        long baseVersion = await client.GetAsync(MarkerKey, default, cancellationToken) is { } marker
+            ? BaseVersionOf(marker)
             : await BeginAsync(cancellationToken);
         HasBegun = true;
         // Take an image of the existing rows, to compare with the backup; an empty cluster needs none. Do this before
@@ -47,7 +47,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         if (present is not null)
             pages = BackupRows.InPages(BackupRows.Changes(
                 present.ReadAsync(cancellationToken).Where(IsData), pages.SelectMany(page => page)));
-        await using var loader = new RowLoader(client, floor, cancellationToken);
+        await using var loader = new RowLoader(client, baseVersion, cancellationToken);
         await Tasks.AwaitAllAsync([_splits.RunAsync(cancellationToken), loader.LoadAsync(pages)]);
         MetNewerRows = loader.MetNewerRows;
         await client.DeleteAsync(MarkerKey, default, cancellationToken);
@@ -77,7 +77,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
 
     private async Task<long> CheckBackupAsync(CancellationToken token)
     {
-        if (backup.HighestVersion is < 0 or > Operation.MaxVersionFloor)
+        if (backup.HighestVersion is < 0 or > Operation.MaxBaseVersion)
             throw new AdministrationRefusedException("The backup's versions are out of range; nothing was written.");
         StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
@@ -93,30 +93,30 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         return rows;
     }
 
-    /// <summary>Raises every group's version counter to a common floor, and writes the restore marker.</summary>
-    /// <returns>The floor: all later writes get a higher version.</returns>
+    /// <summary>Raises every group's version counter to a common base version, and writes the restore marker.</summary>
+    /// <returns>The base version: all later writes get a higher version.</returns>
     private async Task<long> BeginAsync(CancellationToken token)
     {
         // The old cluster may have issued versions, used as ETags and fencing tokens, after the backup was taken. A
         // group uses less than one version per microsecond, so the current Unix time in microseconds exceeds them all.
         long now = (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        long floor = Math.Max(Math.Max(now, backup.HighestVersion), await RequireNoOtherDataAsync(token));
-        await using (var loader = new RowLoader(client, floor, token)) await loader.RaiseVersionsAsync();
-        // Check again: a row written between the first check and the raising of versions is below the floor, so the
-        // restore would overwrite it.
+        long baseVersion = Math.Max(Math.Max(now, backup.HighestVersion), await RequireNoOtherDataAsync(token));
+        await using (var loader = new RowLoader(client, baseVersion, token)) await loader.RaiseVersionsAsync();
+        // Check again: a row written between the first check and the raising of versions is below the base version, so
+        // the restore would overwrite it.
         await RequireNoOtherDataAsync(token);
-        byte[] marker = Encoding.UTF8.GetBytes(MarkerPrefix + floor.ToString(CultureInfo.InvariantCulture));
+        byte[] marker = Encoding.UTF8.GetBytes(MarkerPrefix + baseVersion.ToString(CultureInfo.InvariantCulture));
         CompareAndSetResult marked =
             await client.CompareAndSetAsync(MarkerKey, default(ReadOnlyMemory<byte>?), marker, default, token);
-        return marked.Current is { } other ? FloorOf(other) : floor;
+        return marked.Current is { } other ? BaseVersionOf(other) : baseVersion;
     }
 
-    private long FloorOf(ReadOnlyMemory<byte> marker)
+    private long BaseVersionOf(ReadOnlyMemory<byte> marker)
     {
         string text = Encoding.UTF8.GetString(marker.Span);
         return text.StartsWith(MarkerPrefix, StringComparison.Ordinal)
-            && long.TryParse(text.AsSpan(MarkerPrefix.Length), CultureInfo.InvariantCulture, out long floor)
-            ? floor
+            && long.TryParse(text.AsSpan(MarkerPrefix.Length), CultureInfo.InvariantCulture, out long baseVersion)
+            ? baseVersion
             : throw new AdministrationRefusedException("The cluster holds an unfinished restore of another backup "
                 + $"({text}); no row was written. Restore that one, or start a new cluster.");
     }

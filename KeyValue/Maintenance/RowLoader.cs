@@ -4,10 +4,10 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Writes backup rows to the groups that own them, preserving the rows' versions.</summary>
-/// <param name="floor">
-/// The version floor. Other clients' writes get higher versions, and rows with such versions are not overwritten.
+/// <param name="baseVersion">
+/// The base version. Other clients' writes get higher versions, and rows with such versions are not overwritten.
 /// </param>
-internal sealed class RowLoader(KvClient client, long floor, CancellationToken token) : IAsyncDisposable
+internal sealed class RowLoader(KvClient client, long baseVersion, CancellationToken token) : IAsyncDisposable
 {
     private const int LoadBytes = 1000 << 10;
 
@@ -33,7 +33,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
     /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
     public bool MetNewerRows { get; private set; }
 
-    /// <summary>Raises the versions in all groups to the floor.</summary>
+    /// <summary>Raises the versions in all groups to the base version.</summary>
     public async Task RaiseVersionsAsync()
     {
         KvClient sender = (await NextLaneAsync()).Client;
@@ -41,7 +41,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
         for (byte[] start = []; ;)
         {
             GroupDescriptor owner = sender.Ranges!.Find(start.AsSpan());
-            byte[] raise = Operation.RaiseVersions(floor, new KeyRange(start, owner.End));
+            byte[] raise = Operation.RaiseVersions(baseVersion, new KeyRange(start, owner.End));
             if (!await TrySendAsync(sender, owner.Group, raise, deadline)) continue;
             if (owner.End.Length == 0) return;
             (start, deadline) = (owner.End, sender.NextDeadline());
@@ -101,7 +101,7 @@ internal sealed class RowLoader(KvClient client, long floor, CancellationToken t
         {
             GroupDescriptor owner = lane.Client.Ranges!.Find(lane.Rows[0].Key.Span);
             int count = 1 + lane.Rows.FindLastIndex(row => owner.Contains(row.Key.Span));
-            byte[] load = Operation.Load(floor, CollectionsMarshal.AsSpan(lane.Rows)[..count], lane.Scratch);
+            byte[] load = Operation.Load(baseVersion, CollectionsMarshal.AsSpan(lane.Rows)[..count], lane.Scratch);
             if (!await TrySendAsync(lane.Client, owner.Group, load, deadline)) continue;
             lane.Rows.RemoveRange(0, count);
             deadline = lane.Client.NextDeadline();

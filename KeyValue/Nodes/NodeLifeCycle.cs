@@ -5,7 +5,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class NodeLifeCycle
 {
-    /// <summary>A controller that is silent for this many intervals counts as absent. An election takes less.</summary>
+    /// <summary>
+    /// A controller that is unheard for this many intervals counts as absent. An election takes less.
+    /// </summary>
     private const int PatienceIntervals = 3;
 
     private readonly StoreNode _node;

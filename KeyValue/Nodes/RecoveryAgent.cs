@@ -94,7 +94,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         [
             agent.ControllerTerm.Value,
             .. known.Select(ClusterRemains.HighestCounterOf),
-            .. remains.Select(one => Math.Max(one.Term.Value, (ulong)one.State.Transactions.Epoch)),
+            .. remains.Select(one => Math.Max(one.Term.Value, (ulong)one.State.Transactions.AbortCounter)),
             .. remains.Select(one => Math.Max(one.Copy.Replica.Value, one.Copy.Merges.Last.Value)),
         ];
         return survey with

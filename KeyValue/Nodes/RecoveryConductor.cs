@@ -20,7 +20,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
     // A step that was still running when its request had to be answered. The client's retry gets the result.
     private (RecoverRequest Request, Task<AdministrationAnswer?> Answer, TimeSpan At)? _slow;
 
-    /// <summary>A node counts as lost when it, or its storage, has been silent for this long.</summary>
+    /// <summary>A node counts as lost when it, or its storage, has been unheard for this long.</summary>
     public TimeSpan LostAfter => options.Controller!.Placement.SuspectAfter;
 
     public async Task<AdministrationAnswer> ServeAsync(RecoverRequest request)
@@ -61,7 +61,7 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
     private async Task<AdministrationAnswer?> StepAsync(RecoverRequest request)
     {
         NodeName[] others = [.. node.Directory.Nodes.Select(member => member.Name)
-            .Where(name => name != node.Name && node.Liveness.SilenceOf(name) < LostAfter)];
+            .Where(name => name != node.Name && node.Liveness.UnheardFor(name) < LostAfter)];
         if (WhyNotAsk(others) is { } early) return early;
 
         List<NodeSurvey> surveys = [];

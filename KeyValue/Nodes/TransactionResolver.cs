@@ -44,7 +44,7 @@ internal sealed class TransactionResolver(StoreNode host, IControlNode node, Tim
         {
             var prepare = TransactionStep.Of(part.Prepare);
             return new Step(
-                host.Ranges.Find(prepare.Key), TransactionStep.Resolve(part.Id, prepare.Key, prepare.Epoch));
+                host.Ranges.Find(prepare.Key), TransactionStep.Resolve(part.Id, prepare.Key, prepare.AbortCounter));
         });
         await SendAsync(questions);
         await SendAsync(

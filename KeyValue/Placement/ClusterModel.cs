@@ -26,7 +26,7 @@ public enum NodeIntent : byte
 
 /// <summary>A node.</summary>
 /// <param name="Zone">The node's zone. All nodes with an empty label share one zone.</param>
-/// <param name="SilentFor">The time since its last report.</param>
+/// <param name="SilentFor">How long the node has been unheard: the time since its last report.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ModelNode(
     NodeName Name, string Zone = "", NodeIntent Intent = NodeIntent.Member, TimeSpan SilentFor = default)
@@ -47,7 +47,7 @@ public sealed record ModelNode(
     /// </summary>
     internal TimeSpan? GoneAfter { get; init; }
 
-    /// <summary>The silence after which the node is removed, once no group needs it; null for never.</summary>
+    /// <summary>The time unheard after which the node is removed, once no group needs it; null for never.</summary>
     internal TimeSpan? ForgetAfter { get; init; }
 
     public NodeState StateBy(PlacementOptions options)

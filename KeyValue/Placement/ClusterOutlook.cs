@@ -73,7 +73,7 @@ internal sealed class ClusterOutlook
     private static string? Describe(IEnumerable<ModelGroup> groups, string predicate) =>
         Name(groups) is { Length: > 0 } names ? $"{names} {predicate}" : null;
 
-    /// <summary>A new node's arrival shortens the wait for every node that is silent or stopping.</summary>
+    /// <summary>A new node's arrival shortens the wait for every node that is unheard or stopping.</summary>
     private bool WillBeReplaced(ReplicaPlacement voter, RoundNode by) => _round.Node(voter.Node) switch
     {
         { State: NodeState.Gone or NodeState.Removed } => true,

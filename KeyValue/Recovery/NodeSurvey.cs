@@ -41,7 +41,9 @@ internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, strin
     /// <summary>The rows in this node's copy of the meta group.</summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
 
-    /// <summary>The highest term, epoch, replica id, or version of a descriptor that the node has seen.</summary>
+    /// <summary>
+    /// The highest term, abort counter, replica id, or version of a descriptor that the node has seen.
+    /// </summary>
     public ulong HighestCounter { get; init; }
 
     /// <summary>The highest group id that the node has seen.</summary>
@@ -65,7 +67,7 @@ internal sealed record GroupCopy(
 
     public int OpenTransactions { get; init; }
 
-    public MergeMarks Merges { get; init; }
+    public MergeProgress Merges { get; init; }
 
     /// <summary>The other group in this group's unfinished merge.</summary>
     public GroupId MergePartner { get; init; }

@@ -11,8 +11,8 @@ namespace Orleans.Raft.KeyValue;
 /// changed since, so a late or duplicate order has no effect.
 /// </param>
 /// <param name="Counter">
-/// A number higher than every term, epoch, replica id and descriptor version that the lost replicas may have used.
-/// Recovered groups continue from this number.
+/// A number higher than every term, abort counter, replica id and descriptor version that the lost replicas may have
+/// used. Recovered groups continue from this number.
 /// </param>
 /// <param name="LastVersion">A number higher than every row version that the lost replicas may have assigned.</param>
 internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, long LastVersion)

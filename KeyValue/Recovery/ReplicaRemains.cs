@@ -30,7 +30,7 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
                 Keys = of.KeyCount,
                 LastVersion = of.LastVersion,
                 OpenTransactions = of.Transactions.PreparedCount,
-                Merges = MergeMarks.Of(of.Merges),
+                Merges = MergeProgress.Of(of.Merges),
                 MergePartner = of.Merges.Frozen?.Target ?? of.Merges.Incoming?.Source.Group ?? default,
                 NeedsParent = needsParent,
                 Leads = replica.Report is not null,

@@ -4,20 +4,21 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Keeps a watched group's latest changes, and answers watchers. The leader regularly appends a special log entry, the
-/// mark, which tells all replicas to keep the changes. Watchers can therefore continue immediately with a new leader.
-/// Used only within the replica's turn.
+/// watch entry, which tells all replicas to keep the changes. Watchers can therefore continue immediately with a new
+/// leader. Used only within the replica's turn.
 /// </summary>
 internal sealed class ChangeKeeper
 {
     /// <summary>
-    /// A replica stops keeping changes once it has applied this many changes without seeing a new mark.
+    /// A replica stops keeping changes once it has applied this many changes without seeing a new watch entry.
     /// </summary>
     internal const int MostUnasked = 100_000;
 
     private const long MostReplyBytes = 1 << 20;
 
     /// <summary>
-    /// How many bytes of changes are kept after a mark was seen. Without a mark, the smaller limit below applies.
+    /// How many bytes of changes are kept after a watch entry was seen. Without a watch entry, the smaller limit below
+    /// applies.
     /// </summary>
     private const long MostBytes = 16 << 20;
     private const long MostUnaskedBytes = 1 << 20;
@@ -26,12 +27,13 @@ internal sealed class ChangeKeeper
     /// How long a request waits for changes. It is less than the caller's time limit for one attempt.
     /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan MarkPatience = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ProposalPatience = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The payload of a mark. Applying it leaves the replicated state unchanged in every version of this program.
+    /// The payload of a watch entry. Applying it leaves the replicated state unchanged in every version of this
+    /// program.
     /// </summary>
-    private static readonly byte[] Mark = MakeMark();
+    private static readonly byte[] WatchEntry = MakeWatchEntry();
 
     private readonly Replica _replica;
     private readonly RowChanges _entry = new();
@@ -39,9 +41,9 @@ internal sealed class ChangeKeeper
 
     // Null while no changes are kept.
     private ChangeRing? _ring;
-    private int _sinceMark;
-    private bool _isMarked;
-    private TimeSpan? _markedAt;
+    private int _sinceWatchEntry;
+    private bool _isWatched;
+    private TimeSpan? _proposedAt;
 
     // The state for which the waiting requests were last checked.
     private (long Version, GroupDescriptor? Group) _compared;
@@ -49,7 +51,7 @@ internal sealed class ChangeKeeper
     public ChangeKeeper(Replica replica)
     {
         _replica = replica;
-        // A replica that starts from a snapshot may have missed the last mark.
+        // A replica that starts from a snapshot may have missed the last watch entry.
         if (replica.State.LastApplied.Index > LogIndex.Zero) Restart(null);
     }
 
@@ -67,8 +69,8 @@ internal sealed class ChangeKeeper
     public void Restart(ChangeRing? known)
     {
         _ring = known?.Copy() ?? new ChangeRing(_replica.State.LastVersion);
-        _sinceMark = 0;
-        _isMarked = false;
+        _sinceWatchEntry = 0;
+        _isWatched = false;
     }
 
     public void NoteApplied(in LogEntry entry, in EntryEffects effects)
@@ -78,12 +80,12 @@ internal sealed class ChangeKeeper
         if (_entry.AreRestored && _ring is { WasWatched: false }) _ring = null;
         if (_ring is not null && _entry.All.Count > 0)
         {
-            _ring.Add(_entry.All, _isMarked ? MostBytes : MostUnaskedBytes);
-            _sinceMark += _entry.All.Count;
-            if (_sinceMark > MostUnasked) (_ring, _isMarked) = (null, false);
+            _ring.Add(_entry.All, _isWatched ? MostBytes : MostUnaskedBytes);
+            _sinceWatchEntry += _entry.All.Count;
+            if (_sinceWatchEntry > MostUnasked) (_ring, _isWatched) = (null, false);
         }
         // A watcher of the cluster that was backed up may know keys that the backup lacks. Its version is below the
-        // restore's floor, so forgetting the changes up to here makes it start again.
+        // restore's base version, so forgetting the changes up to here makes it start again.
         if (_entry.BeginsRestore && _ring is not null)
             _ring = new ChangeRing(_replica.State.LastVersion) { WasWatched = _ring.WasWatched };
         if (effects.MergeStep == OperationKind.TakeOver && _replica.State.TakenOver is { } taken)
@@ -91,12 +93,12 @@ internal sealed class ChangeKeeper
             // After the merge, the source group's watchers ask this group.
             _ring ??= new ChangeRing(taken.OwnVersion);
             _ring.TakeOver(taken.Start, taken.End, taken.Version);
-            _sinceMark = 0;
+            _sinceWatchEntry = 0;
         }
-        if (entry.Payload.Length != Mark.Length || !entry.Payload.Span.SequenceEqual(Mark)) return;
+        if (entry.Payload.Length != WatchEntry.Length || !entry.Payload.Span.SequenceEqual(WatchEntry)) return;
         _ring ??= new ChangeRing(_replica.State.LastVersion);
         _ring.WasWatched = true;
-        (_sinceMark, _isMarked, _markedAt) = (0, true, null);
+        (_sinceWatchEntry, _isWatched, _proposedAt) = (0, true, null);
     }
 
     /// <summary>Takes a watcher's request.</summary>
@@ -171,11 +173,11 @@ internal sealed class ChangeKeeper
         _waiting.Clear();
     }
 
-    private static byte[] MakeMark()
+    private static byte[] MakeWatchEntry()
     {
-        var mark = new CommandBatchWriter();
-        mark.AddUnsessioned(Operation.AdvanceTime(0));
-        return mark.ToArray();
+        var batch = new CommandBatchWriter();
+        batch.AddUnsessioned(Operation.AdvanceTime(0));
+        return batch.ToArray();
     }
 
     /// <summary>
@@ -206,18 +208,18 @@ internal sealed class ChangeKeeper
         new GroupReply(GroupReplyStatus.Answered, reply.Encode(), _replica.Host.Name));
 
     /// <summary>
-    /// Whether a mark is in effect, so that all replicas keep the changes. Also proposes a new mark before the last one
-    /// expires.
+    /// Whether a watch entry is in effect, so that all replicas keep the changes. Also proposes a new watch entry
+    /// before the last one expires.
     /// </summary>
     private bool IsKept()
     {
         if (_replica.State.Level.Number < FeatureLevel.Versions) return false;
-        bool isKept = _ring is not null && _isMarked;
-        if (isKept && _sinceMark < MostUnasked / 2) return true;
-        if (_markedAt is null || _replica.Now - _markedAt >= MarkPatience)
+        bool isKept = _ring is not null && _isWatched;
+        if (isKept && _sinceWatchEntry < MostUnasked / 2) return true;
+        if (_proposedAt is null || _replica.Now - _proposedAt >= ProposalPatience)
         {
-            _markedAt = _replica.Now;
-            _replica.Core.Propose(Mark, _replica.Now, out _);
+            _proposedAt = _replica.Now;
+            _replica.Core.Propose(WatchEntry, _replica.Now, out _);
         }
         return isKept;
     }

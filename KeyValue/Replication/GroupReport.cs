@@ -10,7 +10,7 @@ internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long B
 {
     public GroupId Group => Descriptor.Group;
 
-    public MergeMarks Merges { get; init; }
+    public MergeProgress Merges { get; init; }
 }
 
 /// <summary>A group's merge state, as reported to the controller.</summary>
@@ -18,9 +18,9 @@ internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long B
 /// <param name="HasTaken">Whether the group took over another in that merge.</param>
 /// <param name="Frozen">The merge for which the group is frozen; 0 if there is none.</param>
 /// <param name="Incoming">The merge whose content the group is receiving; 0 if there is none.</param>
-internal readonly record struct MergeMarks(MergeId Last, bool HasTaken, MergeId Frozen, MergeId Incoming)
+internal readonly record struct MergeProgress(MergeId Last, bool HasTaken, MergeId Frozen, MergeId Incoming)
 {
-    public static MergeMarks Of(MergeState state) => new(state.Last, state.Outcome == MergeOutcome.Taken,
+    public static MergeProgress Of(MergeState state) => new(state.Last, state.Outcome == MergeOutcome.Taken,
         state.Frozen?.Merge ?? default, state.Incoming?.Merge ?? default);
 }
 

@@ -103,7 +103,7 @@ internal sealed class LeaderReport(Replica replica)
         return new GroupReport(state.Descriptor, core.Term, state.KeyValueBytes, state.KeyCount, _operationsPerSecond,
             middle?.ToArray(), members)
         {
-            Merges = MergeMarks.Of(state.Merges),
+            Merges = MergeProgress.Of(state.Merges),
         };
     }
 

@@ -18,15 +18,15 @@ internal sealed class ChangeRing
     private int _first;
 
     // How far back the ring reaches for each key range. Invariant: the ranges do not overlap, and cover all keys.
-    private List<Floor> _floors;
+    private List<Reach> _reaches;
     private long _bytes;
 
     /// <param name="version">The version of the last write. Changes up to it are unknown.</param>
-    public ChangeRing(long version) => _floors = [new Floor([], [], version)];
+    public ChangeRing(long version) => _reaches = [new Reach([], [], version)];
 
     private ChangeRing(ChangeRing other)
     {
-        _floors = [.. other._floors];
+        _reaches = [.. other._reaches];
         _bytes = other._bytes;
         WasWatched = other.WasWatched;
         _changes.AddRange(other._changes.Skip(other._first));
@@ -52,26 +52,26 @@ internal sealed class ChangeRing
     /// <param name="version">The version of that group's last write.</param>
     public void TakeOver(byte[] start, byte[] end, long version)
     {
-        var floors = new List<Floor>();
-        foreach (Floor floor in _floors)
+        var reaches = new List<Reach>();
+        foreach (Reach reach in _reaches)
         {
-            if (Compare(floor.Start, start) < 0)
-                floors.Add(floor with { End = CompareEnds(floor.End, start) < 0 ? floor.End : start });
-            if (end.Length > 0 && CompareEnds(floor.End, end) > 0)
-                floors.Add(floor with { Start = Compare(floor.Start, end) > 0 ? floor.Start : end });
+            if (Compare(reach.Start, start) < 0)
+                reaches.Add(reach with { End = CompareEnds(reach.End, start) < 0 ? reach.End : start });
+            if (end.Length > 0 && CompareEnds(reach.End, end) > 0)
+                reaches.Add(reach with { Start = Compare(reach.Start, end) > 0 ? reach.Start : end });
         }
-        floors.Add(new Floor(start, end, version));
-        _floors = floors;
+        reaches.Add(new Reach(start, end, version));
+        _reaches = reaches;
     }
 
     /// <summary>Whether the ring has all changes of a range after the given version.</summary>
     public bool ReachesBack(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long version)
     {
-        foreach (Floor floor in _floors)
+        foreach (Reach reach in _reaches)
         {
-            bool overlaps = (end.IsEmpty || Compare(floor.Start, end) < 0)
-                && (floor.End.Length == 0 || Compare(start, floor.End) < 0);
-            if (overlaps && version < floor.Version) return false;
+            bool overlaps = (end.IsEmpty || Compare(reach.Start, end) < 0)
+                && (reach.End.Length == 0 || Compare(start, reach.End) < 0);
+            if (overlaps && version < reach.Version) return false;
         }
         return true;
     }
@@ -152,11 +152,12 @@ internal sealed class ChangeRing
             _first = 0;
         }
         _bytes -= SizeOf(oldest);
-        for (int i = 0; i < _floors.Count; i++)
+        for (int i = 0; i < _reaches.Count; i++)
         {
-            Floor floor = _floors[i];
-            bool holds = Compare(floor.Start, oldest.Key.Span) <= 0 && (floor.End.Length == 0 || Compare(oldest.Key.Span, floor.End) < 0);
-            if (holds) _floors[i] = floor with { Version = Math.Max(floor.Version, (long)oldest.Version) };
+            Reach reach = _reaches[i];
+            bool holds = Compare(reach.Start, oldest.Key.Span) <= 0
+                && (reach.End.Length == 0 || Compare(oldest.Key.Span, reach.End) < 0);
+            if (holds) _reaches[i] = reach with { Version = Math.Max(reach.Version, (long)oldest.Version) };
         }
     }
 
@@ -171,7 +172,7 @@ internal sealed class ChangeRing
     /// <param name="Version">
     /// Invariant: the ring holds every change in this range that is newer than this version.
     /// </param>
-    private readonly record struct Floor(byte[] Start, byte[] End, long Version);
+    private readonly record struct Reach(byte[] Start, byte[] End, long Version);
 
     private sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>
     {

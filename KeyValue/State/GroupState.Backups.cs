@@ -50,29 +50,30 @@ public sealed partial class GroupState
         {
             if (row.Key.SequenceCompareTo(highest) > 0) highest = row.Key;
             else if (row.Key.SequenceCompareTo(lowest) < 0) lowest = row.Key;
-            if (Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true)) return AnswerStatus.WrongRange;
+            if (Transactions.Locks.Blocks(row.Family, row.Key, isWrite: true)) return LockedAnswer.Status;
         }
         if (!Owns(lowest) || !Owns(highest)) return AnswerStatus.WrongRange;
         // Usually all these keys sort after the last stored key, so there are no existing rows to look up.
         bool areNew = lowest.SequenceCompareTo(FindLastKey()) > 0;
         LoadedBytes += load.Writes.Length;
         _changes?.AreRestored = true;
-        ulong floor = (ulong)load.Number;
-        Raise(Level, floor);
+        ulong baseVersion = (ulong)load.Number;
+        Raise(Level, baseVersion);
         ulong taken = TakeVersion();
         AnswerStatus status = AnswerStatus.Ok;
         rows = new ByteReader(load.Writes);
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
-            if (!areNew && _families[(int)row.Family].TryGet(row.Key, out _, out RowMark old) && old.Version > floor)
+            if (!areNew && _families[(int)row.Family].TryGet(row.Key, out _, out RowHeader old)
+                && old.Version > baseVersion)
             {
                 status = AnswerStatus.Mismatch;
                 continue;
             }
             long left = row.TimeToLiveMilliseconds;
-            var mark = new RowMark((ulong)row.Version, left == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, left));
+            var header = new RowHeader((ulong)row.Version, left == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, left));
             if (row.Version == 0) Delete(row.Family, row.Key, taken);
-            else Put(row.Family, row.Key, row.Value, mark);
+            else Put(row.Family, row.Key, row.Value, header);
         }
         return status;
     }

@@ -54,7 +54,7 @@ public sealed partial class GroupState
         bool found = cursor.Seek(in read);
         for (; found && rows > 0 && bytes > 0; rows--)
         {
-            if (IsDue(cursor.Mark, timeMilliseconds)) return true;
+            if (IsDue(cursor.Header, timeMilliseconds)) return true;
             bytes -= cursor.Key.Length + cursor.Value.Length;
             found = cursor.Move(in read);
         }
@@ -63,17 +63,17 @@ public sealed partial class GroupState
 
     private bool IsDue(ColumnFamily family, ReadOnlySpan<byte> key, long timeMilliseconds) =>
         _families[(int)family].EarliestDeadline <= timeMilliseconds
-        && _families[(int)family].TryGet(key, out _, out RowMark mark) && IsDue(mark, timeMilliseconds);
+        && _families[(int)family].TryGet(key, out _, out RowHeader header) && IsDue(header, timeMilliseconds);
 
-    private static bool IsDue(RowMark mark, long timeMilliseconds) =>
-        mark.DeadlineMilliseconds > 0 && mark.DeadlineMilliseconds <= timeMilliseconds;
+    private static bool IsDue(RowHeader header, long timeMilliseconds) =>
+        header.DeadlineMilliseconds > 0 && header.DeadlineMilliseconds <= timeMilliseconds;
 
     private static long DeadlineAfter(long startMilliseconds, long milliseconds) =>
         Math.Max(1, Math.Min(startMilliseconds, long.MaxValue - 1 - milliseconds) + milliseconds);
 
     /// <summary>A row's remaining time to live, encoded for <see cref="FoundVersion.Detail"/>.</summary>
-    private long DetailOf(RowMark mark) =>
-        mark.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(mark.DeadlineMilliseconds);
+    private long DetailOf(RowHeader header) =>
+        header.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(header.DeadlineMilliseconds);
 
     /// <summary>
     /// Collects expired keys in <see cref="_due"/>. Locked rows are skipped, because a transaction's condition on a row

@@ -39,10 +39,11 @@ public sealed partial class GroupState
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
             else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
-            else if (!isStale && WouldServeOverdue(in reads)) answers.AddWrongRange(_encodedDescriptor);
+            else if (!isStale && WouldServeOverdue(in reads)) answers.AddLocked(_encodedDescriptor);
             else if (reads.IsScan) Scan(in reads, locks?.FirstWritten(in reads), answers);
-            else if (!Descriptor.Contains(reads.Key) || locks?.Blocks(reads.Family, reads.Key, isWrite: false) == true)
-                answers.AddWrongRange(_encodedDescriptor);
+            else if (!Descriptor.Contains(reads.Key)) answers.AddWrongRange(_encodedDescriptor);
+            else if (locks?.Blocks(reads.Family, reads.Key, isWrite: false) == true)
+                answers.AddLocked(_encodedDescriptor);
             else if (reads.WantsVersion) GetRow(reads.Family, reads.Key, answers);
             else Get(reads.Family, reads.Key, answers);
         }
@@ -76,9 +77,9 @@ public sealed partial class GroupState
     {
         // The cluster supports versions, so this group is about to reach that level too.
         if (Level.Number < FeatureLevel.Versions) answers.Add(AnswerStatus.Busy);
-        else if (!_families[(int)family].TryGet(key, out byte[]? value, out RowMark mark))
+        else if (!_families[(int)family].TryGet(key, out byte[]? value, out RowHeader header))
             answers.Add(AnswerStatus.NotFound);
-        else answers.AddRow(new FoundVersion((long)VersionOf(mark), DetailOf(mark)), value);
+        else answers.AddRow(new FoundVersion((long)VersionOf(header), DetailOf(header)), value);
     }
 
     /// <param name="locked">
@@ -91,7 +92,8 @@ public sealed partial class GroupState
         bool mustWait = locked is not null && (!found || cursor.HasReached(in scan, locked));
         if (mustWait || !Descriptor.ContainsRange(scan.Start, scan.End))
         {
-            answers.AddWrongRange(_encodedDescriptor);
+            if (Descriptor.ContainsRange(scan.Start, scan.End)) answers.AddLocked(_encodedDescriptor);
+            else answers.AddWrongRange(_encodedDescriptor);
             return;
         }
         int maxRows = scan.Limit == 0 ? int.MaxValue : scan.Limit;

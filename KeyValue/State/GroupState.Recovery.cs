@@ -18,7 +18,7 @@ public sealed partial class GroupState
     /// The recovered group. Its range lies within this state's range, and rows outside it are dropped.
     /// </param>
     /// <param name="last">
-    /// The entry id that the new state records as last applied. Its term also becomes the transaction epoch, so no
+    /// The entry id that the new state records as last applied. Its term also becomes the abort counter, so no
     /// earlier transaction can commit here any more.
     /// </param>
     /// <param name="lastVersion">Later writes get higher versions than this.</param>
@@ -32,7 +32,7 @@ public sealed partial class GroupState
         TransactionsSnapshot open = Transactions.Snapshot().Within(group, Limits);
         Transactions = new OpenTransactions();
         Transactions.Add(open);
-        Transactions.RaiseEpoch((long)last.Term.Value);
+        Transactions.RaiseAbortCounter((long)last.Term.Value);
         _sessions.SkipNumbers(SkippedSessions);
         Merges = group.Group == Descriptor.Group ? Merges with { Frozen = null, Incoming = null } : MergeState.None;
         Raise(FeatureLevel.Highest, (ulong)lastVersion);

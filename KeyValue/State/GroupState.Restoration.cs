@@ -60,7 +60,7 @@ public sealed partial class GroupState
 
         public void Add(Session session) => State._sessions.Add(session);
 
-        public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark) =>
-            State._families[(int)family].Set(key, value, mark);
+        public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header) =>
+            State._families[(int)family].Set(key, value, header);
     }
 }

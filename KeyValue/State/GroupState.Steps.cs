@@ -36,8 +36,8 @@ public sealed partial class GroupState
 
     private Outcome Decide(in ParsedOperation decision, in TransactionStep step)
     {
-        if (step.Epoch < Transactions.Epoch && !Faults.Has(FaultPoint.CommitAfterAbort))
-            return new Outcome(AnswerStatus.Aborted, Version: new(Transactions.Epoch));
+        if (step.AbortCounter < Transactions.AbortCounter && !Faults.Has(FaultPoint.CommitAfterAbort))
+            return new Outcome(AnswerStatus.Aborted, Version: new(Transactions.AbortCounter));
         Outcome outcome = Transact(in decision);
         if (outcome.Status == AnswerStatus.Committed)
             Transactions.Add(new CommitRecord(step.Id, step.Key.ToArray(), step.Parts.ToArray()));
@@ -48,7 +48,7 @@ public sealed partial class GroupState
     {
         if (Transactions.HasCommitted(step.Id) || Faults.Has(FaultPoint.UndecidedCountsAsCommitted))
             return AnswerStatus.Ok;
-        Transactions.RaiseEpoch(step.Epoch + 1);
+        Transactions.RaiseAbortCounter(step.AbortCounter + 1);
         return AnswerStatus.NotFound;
     }
 
@@ -90,7 +90,7 @@ public sealed partial class GroupState
         Transactions = new OpenTransactions();
         Transactions.Add(all.Within(Descriptor, Limits));
         if (Faults.Has(FaultPoint.LocksLostInSplit)) all = all with { All = [] };
-        if (Faults.Has(FaultPoint.EpochLostInSplit)) all = all with { Epoch = 0 };
+        if (Faults.Has(FaultPoint.AbortCounterLostInSplit)) all = all with { AbortCounter = 0 };
         return all.Within(splitOff, Limits);
     }
 }

@@ -16,7 +16,8 @@ public sealed partial class GroupState
         {
             ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
             Store(
-                in part, new RowMark(taken, part.Number == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, part.Number)));
+                in part,
+                new RowHeader(taken, part.Number == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, part.Number)));
         }
         return new Outcome(AnswerStatus.Committed, Version: new((long)taken));
     }
@@ -25,7 +26,7 @@ public sealed partial class GroupState
     private Outcome? FindRefusal(in ParsedOperation transaction)
     {
         ParsedOperation part = default;
-        if (!MayUseKeys(in transaction, ref part)) return AnswerStatus.WrongRange;
+        if (FindKeyRefusal(in transaction, ref part) is { } refusal) return refusal;
         var conditions = new ByteReader(transaction.Conditions);
         for (long i = 0; i < transaction.ConditionCount; i++)
         {
@@ -37,21 +38,23 @@ public sealed partial class GroupState
         return null;
     }
 
-    private bool MayUseKeys(in ParsedOperation transaction, ref ParsedOperation part)
+    private AnswerStatus? FindKeyRefusal(in ParsedOperation transaction, ref ParsedOperation part)
     {
         var conditions = new ByteReader(transaction.Conditions);
         for (long i = 0; i < transaction.ConditionCount; i++)
         {
             ParsedOperation.TryReadCondition(ref conditions, Limits, ref part);
-            if (!Owns(part.Key) || IsLocked(transaction.Kind, in part, isWrite: false)) return false;
+            if (!Owns(part.Key)) return AnswerStatus.WrongRange;
+            if (IsLocked(transaction.Kind, in part, isWrite: false)) return LockedAnswer.Status;
         }
         var writes = new ByteReader(transaction.Writes);
         for (long i = 0; i < transaction.Number; i++)
         {
             ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
-            if (!Owns(part.Key) || IsLocked(transaction.Kind, in part, isWrite: true)) return false;
+            if (!Owns(part.Key)) return AnswerStatus.WrongRange;
+            if (IsLocked(transaction.Kind, in part, isWrite: true)) return LockedAnswer.Status;
         }
-        return true;
+        return null;
     }
 
     /// <summary>
@@ -66,8 +69,8 @@ public sealed partial class GroupState
     /// <param name="version">The key's current version; 0 if it is missing.</param>
     private bool Holds(in ParsedOperation condition, out ulong version)
     {
-        bool found = _families[(int)condition.Family].TryGet(condition.Key, out byte[]? value, out RowMark mark);
-        version = found ? VersionOf(mark) : 0;
+        bool found = _families[(int)condition.Family].TryGet(condition.Key, out byte[]? value, out RowHeader header);
+        version = found ? VersionOf(header) : 0;
         return condition.HasExpected
             ? found && condition.Expected.SequenceEqual(value)
             : version == (ulong)condition.Number;

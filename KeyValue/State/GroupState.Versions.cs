@@ -23,7 +23,7 @@ public sealed partial class GroupState
     /// <summary>Takes the next version. All rows that one command changes share it.</summary>
     private ulong TakeVersion() => Level.Number >= FeatureLevel.Versions ? ++_lastVersion : 0;
 
-    internal static ulong VersionOf(RowMark mark) => Math.Max(mark.Version, FirstVersion);
+    internal static ulong VersionOf(RowHeader header) => Math.Max(header.Version, FirstVersion);
 
     private void ApplyLevel(in LogEntry entry)
     {

@@ -24,7 +24,7 @@ public sealed partial class GroupState
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }
-        if (!MayWrite(in operation)) return AnswerStatus.WrongRange;
+        if (FindWriteRefusal(in operation) is { } refusal) return refusal;
         switch (operation.Kind)
         {
             case OperationKind.Append:
@@ -32,7 +32,7 @@ public sealed partial class GroupState
             case OperationKind.CompareAndSet:
                 return CompareAndSet(in operation);
             default:
-                Store(in operation, new RowMark(TakeVersion()));
+                Store(in operation, new RowHeader(TakeVersion()));
                 return AnswerStatus.Ok;
         }
     }
@@ -40,21 +40,24 @@ public sealed partial class GroupState
     private bool Owns(ReadOnlySpan<byte> key) =>
         Descriptor.Contains(key) || Faults.Has(FaultPoint.RangeCheckedWhenProposed);
 
-    private bool MayWrite(in ParsedOperation write) => Owns(write.Key)
-        && (!Transactions.Locks.Blocks(write.Family, write.Key, isWrite: true)
-            || Faults.Has(FaultPoint.WritePassesLock));
-
-    /// <summary>Sets a key to the operation's value, or removes it if the operation has none.</summary>
-    private void Store(in ParsedOperation operation, RowMark mark)
+    private AnswerStatus? FindWriteRefusal(in ParsedOperation write)
     {
-        if (operation.HasValue) Put(operation.Family, operation.Key, operation.Value, mark);
-        else Delete(operation.Family, operation.Key, mark.Version);
+        if (!Owns(write.Key)) return AnswerStatus.WrongRange;
+        bool isLocked = Transactions.Locks.Blocks(write.Family, write.Key, isWrite: true);
+        return isLocked && !Faults.Has(FaultPoint.WritePassesLock) ? LockedAnswer.Status : null;
     }
 
-    private void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowMark mark)
+    /// <summary>Sets a key to the operation's value, or removes it if the operation has none.</summary>
+    private void Store(in ParsedOperation operation, RowHeader header)
     {
-        _families[(int)family].Set(key, value, mark);
-        _changes?.AddPut(family, key, value, _lastVersion, mark.Version);
+        if (operation.HasValue) Put(operation.Family, operation.Key, operation.Value, header);
+        else Delete(operation.Family, operation.Key, header.Version);
+    }
+
+    private void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
+    {
+        _families[(int)family].Set(key, value, header);
+        _changes?.AddPut(family, key, value, _lastVersion, header.Version);
     }
 
     private void Delete(ColumnFamily family, ReadOnlySpan<byte> key, ulong version)
@@ -70,7 +73,7 @@ public sealed partial class GroupState
         byte[] appended = new byte[present.Length + operation.Value.Length];
         present.CopyTo(appended, 0);
         operation.Value.CopyTo(appended.AsSpan(present.Length));
-        Put(operation.Family, operation.Key, appended, new RowMark(TakeVersion()));
+        Put(operation.Family, operation.Key, appended, new RowHeader(TakeVersion()));
         return AnswerStatus.Ok;
     }
 
@@ -79,7 +82,7 @@ public sealed partial class GroupState
         bool found = _families[(int)operation.Family].TryGet(operation.Key, out byte[]? present);
         bool asExpected = found == operation.HasExpected && (!found || operation.Expected.SequenceEqual(present));
         if (!asExpected) return new Outcome(AnswerStatus.Mismatch, present?.AsSpan().ToArray());
-        Store(in operation, new RowMark(TakeVersion()));
+        Store(in operation, new RowHeader(TakeVersion()));
         return AnswerStatus.Ok;
     }
 
@@ -90,14 +93,14 @@ public sealed partial class GroupState
         for (long i = 0; i < batch.Number; i++)
         {
             ParsedOperation.TryReadWrite(ref check, Limits, ref write);
-            if (!MayWrite(in write)) return AnswerStatus.WrongRange;
+            if (FindWriteRefusal(in write) is { } refusal) return refusal;
         }
-        var mark = new RowMark(TakeVersion());
+        var header = new RowHeader(TakeVersion());
         var writes = new ByteReader(batch.Writes);
         for (long i = 0; i < batch.Number; i++)
         {
             ParsedOperation.TryReadWrite(ref writes, Limits, ref write);
-            Store(in write, mark);
+            Store(in write, header);
         }
         return AnswerStatus.Ok;
     }

@@ -5,13 +5,13 @@ public sealed partial class GroupStateDecoder
 {
     private TransactionId _lastTransaction;
 
-    private bool TryReadEpoch(ReadOnlySpan<byte> bytes, out int count)
+    private bool TryReadAbortCounter(ReadOnlySpan<byte> bytes, out int count)
     {
         count = SnapshotFormat.TransactionsBytes;
         var reader = new ByteReader(bytes);
-        if (!reader.TryUInt64(out ulong epoch) || !reader.TryUInt32(out uint transactions)) return false;
-        if (epoch > long.MaxValue) throw Malformed("the epoch of its transactions is out of bounds");
-        _state!.State.Transactions.RaiseEpoch((long)epoch);
+        if (!reader.TryUInt64(out ulong abortCounter) || !reader.TryUInt32(out uint transactions)) return false;
+        if (abortCounter > long.MaxValue) throw Malformed("the abort counter of its transactions is out of bounds");
+        _state!.State.Transactions.RaiseAbortCounter((long)abortCounter);
         _itemsLeft = transactions;
         _part = _itemsLeft > 0 ? Part.Transaction : Part.End;
         return true;

@@ -49,7 +49,7 @@ public sealed partial class GroupStateDecoder
         Kept,
         Family,
         Row,
-        Epoch,
+        AbortCounter,
         Transaction,
         End,
         Done,
@@ -85,7 +85,7 @@ public sealed partial class GroupStateDecoder
         Part.Kept => TryReadKept(bytes, out count),
         Part.Family => TryReadFamily(bytes, out count),
         Part.Row => TryReadRow(bytes, out count),
-        Part.Epoch => TryReadEpoch(bytes, out count),
+        Part.AbortCounter => TryReadAbortCounter(bytes, out count),
         Part.Transaction => TryReadTransaction(bytes, out count),
         Part.End => TryReadEnd(bytes, out count),
         _ => RefuseMore(bytes, out count),
@@ -263,7 +263,7 @@ public sealed partial class GroupStateDecoder
         if (key.SequenceCompareTo(_lastKey.AsSpan(0, _lastKeyLength)) <= 0)
             throw Malformed("its keys are not in order");
         if (!_state.State.Descriptor.Contains(key)) throw Malformed("it holds a key outside of its range");
-        _state.Add((ColumnFamily)_family, key, value, new RowMark(version, (long)deadline));
+        _state.Add((ColumnFamily)_family, key, value, new RowHeader(version, (long)deadline));
         key.CopyTo(_lastKey);
         _lastKeyLength = key.Length;
         _itemsLeft--;
@@ -275,7 +275,7 @@ public sealed partial class GroupStateDecoder
     private void EndFamilyIfDone()
     {
         if (_itemsLeft > 0) return;
-        _part = _family < (int)ColumnFamily.Write ? Part.Family : _format.HasVersions ? Part.Epoch : Part.End;
+        _part = _family < (int)ColumnFamily.Write ? Part.Family : _format.HasVersions ? Part.AbortCounter : Part.End;
     }
 
     private bool TryReadEnd(ReadOnlySpan<byte> bytes, out int count)

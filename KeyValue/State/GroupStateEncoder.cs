@@ -86,7 +86,7 @@ public sealed class GroupStateEncoder
             for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
             {
                 cursor.FetchAhead();
-                WriteRow(cursor.Key, cursor.Value, cursor.Mark);
+                WriteRow(cursor.Key, cursor.Value, cursor.Header);
                 yield return true;
             }
         }
@@ -99,7 +99,7 @@ public sealed class GroupStateEncoder
 
     private void WriteTransactions(TransactionsSnapshot transactions)
     {
-        _scratch.UInt64((ulong)transactions.Epoch);
+        _scratch.UInt64((ulong)transactions.AbortCounter);
         _scratch.UInt32((uint)transactions.All.Length);
         foreach (OpenTransaction open in transactions.All)
         {
@@ -200,14 +200,14 @@ public sealed class GroupStateEncoder
         _numbers = _scratch.WrittenMemory;
     }
 
-    private void WriteRow(byte[] key, byte[] value, RowMark mark)
+    private void WriteRow(byte[] key, byte[] value, RowHeader header)
     {
         _scratch.Clear();
         _scratch.UInt32((uint)key.Length);
-        bool hasDeadline = mark.DeadlineMilliseconds != 0;
+        bool hasDeadline = header.DeadlineMilliseconds != 0;
         _scratch.UInt32((uint)value.Length | (hasDeadline ? SnapshotFormat.HasDeadline : 0));
-        if (_format.HasVersions) _scratch.UInt64(mark.Version);
-        if (hasDeadline) _scratch.UInt64((ulong)mark.DeadlineMilliseconds);
+        if (_format.HasVersions) _scratch.UInt64(header.Version);
+        if (hasDeadline) _scratch.UInt64((ulong)header.DeadlineMilliseconds);
         _numbers = _scratch.WrittenMemory;
         _first = key;
         _second = value;

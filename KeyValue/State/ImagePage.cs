@@ -41,10 +41,10 @@ internal static class ImagePage
 
     private static BackupRow RowAt(OrderedMapCursor cursor, ColumnFamily family, long timeMilliseconds)
     {
-        RowMark mark = cursor.Mark;
-        long left = mark.DeadlineMilliseconds == 0
+        RowHeader header = cursor.Header;
+        long left = header.DeadlineMilliseconds == 0
             ? 0
-            : Math.Clamp(mark.DeadlineMilliseconds - timeMilliseconds, 1, FoundVersion.MaxMilliseconds);
-        return new BackupRow(family, cursor.Key, cursor.Value, (long)GroupState.VersionOf(mark), left);
+            : Math.Clamp(header.DeadlineMilliseconds - timeMilliseconds, 1, FoundVersion.MaxMilliseconds);
+        return new BackupRow(family, cursor.Key, cursor.Value, (long)GroupState.VersionOf(header), left);
     }
 }

@@ -77,7 +77,7 @@ internal sealed record PreparedPart(
         TransactionContent share = Content.Within(group);
         if (share.IsEmpty) return null;
         var step = TransactionStep.Of(Prepare);
-        byte[] prepare = TransactionStep.Prepare(Id, step.Key, step.Epoch, step.PatienceMilliseconds, share);
+        byte[] prepare = TransactionStep.Prepare(Id, step.Key, step.AbortCounter, step.PatienceMilliseconds, share);
         return Of(prepare, limits, Version, PreparedAtMilliseconds);
     }
 }

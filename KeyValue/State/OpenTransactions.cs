@@ -8,11 +8,11 @@ internal sealed class OpenTransactions
     private readonly Dictionary<TransactionId, CommitRecord> _commits = [];
 
     /// <summary>
-    /// Transactions with a lower epoch can no longer commit here. By raising the epoch, a group aborts a transaction
-    /// permanently without keeping a record of it. Invariant: the epoch that applies to a key never decreases, even
-    /// when the key moves to another group.
+    /// Transactions with a lower abort counter can no longer commit here. By raising the abort counter, a group aborts
+    /// a transaction permanently without keeping a record of it. Invariant: the abort counter that applies to a key
+    /// never decreases, even when the key moves to another group.
     /// </summary>
-    public long Epoch { get; private set; }
+    public long AbortCounter { get; private set; }
 
     /// <summary>The keys of the prepared parts.</summary>
     public KeyLocks Locks { get; } = new();
@@ -26,7 +26,7 @@ internal sealed class OpenTransactions
     /// <summary>The bytes that the parts and records take in a snapshot.</summary>
     public long EncodedBytes { get; private set; }
 
-    public void RaiseEpoch(long epoch) => Epoch = Math.Max(Epoch, epoch);
+    public void RaiseAbortCounter(long abortCounter) => AbortCounter = Math.Max(AbortCounter, abortCounter);
 
     public bool HasCommitted(TransactionId id) => _commits.ContainsKey(id);
 
@@ -44,7 +44,7 @@ internal sealed class OpenTransactions
     /// <summary>Adds the open transactions from a snapshot or from the source of a merge.</summary>
     public void Add(TransactionsSnapshot others)
     {
-        RaiseEpoch(others.Epoch);
+        RaiseAbortCounter(others.AbortCounter);
         foreach (OpenTransaction open in others.All) Add(open);
     }
 
@@ -66,14 +66,14 @@ internal sealed class OpenTransactions
             EncodedBytes -= SnapshotFormat.PartBytes + record.EncodedBytes;
     }
 
-    public TransactionsSnapshot Snapshot() => new(Epoch,
+    public TransactionsSnapshot Snapshot() => new(AbortCounter,
         [.. _parts.Values.SelectMany(parts => parts).Concat<OpenTransaction>(_commits.Values)
             .OrderBy(open => open.Id)]);
 }
 
 /// <summary>The <see cref="OpenTransactions"/> of a group at one moment.</summary>
 /// <param name="All">In the order of their ids; the parts of a transaction come before its commit record.</param>
-internal sealed record TransactionsSnapshot(long Epoch, OpenTransaction[] All)
+internal sealed record TransactionsSnapshot(long AbortCounter, OpenTransaction[] All)
 {
     /// <summary>Restricts the transactions to the keys of one of the two groups that result from a split.</summary>
     public TransactionsSnapshot Within(GroupDescriptor group, StoreLimits limits) =>

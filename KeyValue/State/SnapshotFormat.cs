@@ -20,7 +20,7 @@ namespace Orleans.Raft.KeyValue;
 /// answer   = offset from first 4, status 1, has value 1, value length 4, [version 8, detail 4], value
 /// family   = family 1, row count 8, row* (by key)
 /// row      = key length 4, value length 4, [version 8, deadline 8 if the value length's top bit is set], key, value
-/// open     = epoch 8, transaction count 4, then for each: length 4, the bytes of OpenTransaction.Write
+/// open     = abort counter 8, transaction count 4, then for each: length 4, the bytes of OpenTransaction.Write
 /// </code>
 /// </remarks>
 /// <param name="Version">The format version of the content.</param>

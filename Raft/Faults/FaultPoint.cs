@@ -67,9 +67,9 @@ internal enum FaultPoint
 
     /// <summary>
     /// After a truncation the new entries count as durable because the old ones were. Breaks: a truncation lowers the
-    /// durable mark at once.
+    /// durable index at once.
     /// </summary>
-    DurableMarkKeptByTruncation,
+    DurableIndexKeptByTruncation,
 
     /// <summary>
     /// A completed write marks its indexes as durable, although the entries at those indexes have since been replaced.
@@ -416,16 +416,19 @@ internal enum FaultPoint
     WatchRepeatsLast,
 
     /// <summary>A split drops the locks of the new group.
-    /// Breaks: locks, commit records and the epoch go with their keys through snapshots, splits and merges.</summary>
+    /// Breaks: locks, commit records and the abort counter go with their keys through snapshots, splits and
+    /// merges.</summary>
     LocksLostInSplit,
 
     /// <summary>A merge drops the locks of the group that ends.
-    /// Breaks: locks, commit records and the epoch go with their keys through snapshots, splits and merges.</summary>
+    /// Breaks: locks, commit records and the abort counter go with their keys through snapshots, splits and
+    /// merges.</summary>
     LocksLostInMerge,
 
     /// <summary>A split-off group forgets which transactions were aborted.
-    /// Breaks: locks, commit records and the epoch go with their keys through snapshots, splits and merges.</summary>
-    EpochLostInSplit,
+    /// Breaks: locks, commit records and the abort counter go with their keys through snapshots, splits and
+    /// merges.</summary>
+    AbortCounterLostInSplit,
 
     /// <summary>A late decision commits a transaction that was aborted.
     /// Breaks: a transaction over several groups is applied in all of them or in none.</summary>

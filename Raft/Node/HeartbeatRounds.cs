@@ -13,7 +13,7 @@ internal sealed class HeartbeatRounds(FaultPoints faults)
     private ulong _confirmedByQuorum;
 
     // Only rounds after this one give a lease.
-    private ulong _leaseFloor;
+    private ulong _lastWithoutLease;
 
     /// <summary>The latest round. It keeps growing across terms, so that no number is used twice.</summary>
     public ulong Latest { get; private set; }
@@ -61,7 +61,8 @@ internal sealed class HeartbeatRounds(FaultPoints faults)
         while (_unconfirmed.Count > 0 && _unconfirmed[0].Number <= round)
         {
             StartedRound started = _unconfirmed.PopFront();
-            if (started.Number > _leaseFloor) LeaseStart = faults.Has(FaultPoint.LeaseFromAnswer) ? now : started.At;
+            if (started.Number > _lastWithoutLease)
+                LeaseStart = faults.Has(FaultPoint.LeaseFromAnswer) ? now : started.At;
         }
 
         return true;
@@ -71,7 +72,7 @@ internal sealed class HeartbeatRounds(FaultPoints faults)
     public void EndLease()
     {
         LeaseStart = null;
-        _leaseFloor = Latest;
+        _lastWithoutLease = Latest;
     }
 
     private readonly record struct StartedRound(ulong Number, TimeSpan At);

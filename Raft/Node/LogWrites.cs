@@ -49,13 +49,13 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
     {
         _unhandedBytes -= _log.PayloadBytes(LogIndex.Max(index, _handedIndex.Next()), _log.LastIndex);
         _log.TruncateFrom(index);
-        LowerMarks(index.Previous());
+        LowerIndexes(index.Previous());
     }
 
     // The snapshot replaces the log, so the old log no longer counts as durable beyond its committed part.
     public void ResetTo(EntryId snapshot, LogIndex commitIndex)
     {
-        LowerMarks(commitIndex);
+        LowerIndexes(commitIndex);
         _unhandedBytes = 0;
         _log.Reset(snapshot);
         _handedIndex = snapshot.Index;
@@ -110,10 +110,10 @@ internal sealed class LogWrites(RaftLog log, HardState recovered, FaultPoints fa
 
     // The entries after lastKept were discarded. When a write that is still in flight completes, it must not mark their
     // replacements as durable.
-    private void LowerMarks(LogIndex lastKept)
+    private void LowerIndexes(LogIndex lastKept)
     {
         _handedIndex = LogIndex.Min(_handedIndex, lastKept);
-        if (!faults.Has(FaultPoint.DurableMarkKeptByTruncation)) DurableIndex = LogIndex.Min(DurableIndex, lastKept);
+        if (!faults.Has(FaultPoint.DurableIndexKeptByTruncation)) DurableIndex = LogIndex.Min(DurableIndex, lastKept);
         if (faults.Has(FaultPoint.OverwrittenWriteCounts)) return;
         for (int i = 0; i < _inFlight.Count; i++)
         {

@@ -13,7 +13,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
 {
     private const int MaxClientBodyBytes = 64 << 10;
 
-    /// <summary>Callers say hello every second, so a connection that is silent for this long is dead.</summary>
+    /// <summary>Callers say hello every second, so a connection that is unheard for this long is dead.</summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Seeds;
 internal sealed record SeedSettings(
     string SiloName, string Directory, IPEndPoint Listens, HostAddress Address, int Replicas)
 {
-    /// <summary>After a seed has been silent for this long, a spare takes its replica.</summary>
+    /// <summary>After a seed has been unheard for this long, a spare takes its replica.</summary>
     public TimeSpan GoneAfter { get; init; } = TimeSpan.FromSeconds(10);
 
     public int Epoch { get; init; }

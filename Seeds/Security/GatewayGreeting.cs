@@ -7,8 +7,8 @@ namespace Orleans.Raft.Seeds;
 
 /// <summary>
 /// An optional string at the start of a gateway connection. A client uses it to send its token, and a gateway uses it
-/// to say why it refuses the client. The format is a four-byte marker, a two-byte little-endian length, and UTF-8 text.
-/// Orleans' own protocol starts with a small four-byte length, which cannot be mistaken for the marker.
+/// to say why it refuses the client. The format is a four-byte magic number, a two-byte little-endian length, and UTF-8
+/// text. Orleans' own protocol starts with a small four-byte length, which cannot be mistaken for the magic number.
 /// </summary>
 /// <remarks>
 /// Without TLS, client and gateway first exchange an empty string. A client whose TLS settings are missing by mistake
@@ -19,12 +19,12 @@ internal static class GatewayGreeting
     private const int HeaderBytes = 6;
 
     /// <summary>The last byte is the format's version.</summary>
-    private static ReadOnlySpan<byte> Mark => "ORG\u0001"u8;
+    private static ReadOnlySpan<byte> Magic => "ORG\u0001"u8;
 
     public static async Task WriteAsync(PipeWriter output, string text)
     {
-        byte[] bytes = [.. Mark, 0, 0, .. Encoding.UTF8.GetBytes(text)];
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(Mark.Length), (ushort)(bytes.Length - HeaderBytes));
+        byte[] bytes = [.. Magic, 0, 0, .. Encoding.UTF8.GetBytes(text)];
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(Magic.Length), (ushort)(bytes.Length - HeaderBytes));
         await output.WriteAsync(bytes);
     }
 
@@ -33,8 +33,8 @@ internal static class GatewayGreeting
     public static async Task<string?> ReadAsync(PipeReader input, CancellationToken cancellationToken)
     {
         byte[] header = await PeekAsync(input, HeaderBytes, cancellationToken);
-        if (!header.AsSpan().StartsWith(Mark)) return null;
-        int length = BinaryPrimitives.ReadUInt16LittleEndian(header.AsSpan(Mark.Length));
+        if (!header.AsSpan().StartsWith(Magic)) return null;
+        int length = BinaryPrimitives.ReadUInt16LittleEndian(header.AsSpan(Magic.Length));
         ReadOnlySequence<byte> bytes = await ReadExactlyAsync(input, HeaderBytes + length, cancellationToken);
         string text = Encoding.UTF8.GetString(bytes.Slice(HeaderBytes));
         input.AdvanceTo(bytes.End);

@@ -26,7 +26,7 @@ internal static class SeedClustering
                 provider.GetRequiredService<SeedEpoch>().FirstTableVersion),
             provider.GetRequiredService<ILogger<SeedLifecycle>>()));
         services.AddMembership(provider => provider.GetRequiredService<LeavingMembershipTable>(),
-            SeedEntrance.SilenceLimit);
+            SeedEntrance.UnheardLimit);
         services.AddSingleton<SeedEntrance>();
         services.AddSingleton<SeedRecords>().AddSingleton<ISeedRecords>(p => p.GetRequiredService<SeedRecords>());
         EnteringLifetime.Wrap(services);

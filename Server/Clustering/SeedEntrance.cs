@@ -17,7 +17,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
     /// How long a silo must be unreachable and write no heartbeat before a single vote is enough to declare it dead.
     /// The voting silo can reach a majority of the seeds, so it cannot itself be cut off.
     /// </summary>
-    public static readonly TimeSpan SilenceLimit = 10 * SiloEntrance.AlivePeriod;
+    public static readonly TimeSpan UnheardLimit = 10 * SiloEntrance.AlivePeriod;
 
     private bool _hasEntered;
 
@@ -55,7 +55,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
             reason => ClusteringLog.Waits(logger, reason))
         {
             EarlierRun = folder.LastRun,
-            SilenceAllowed = SilenceLimit,
+            UnheardAllowed = UnheardLimit,
         };
         silo.Offer(await entrance.EnterAsync(cancellationToken));
         // The table can already contain this generation or a later one, but only if Orleans asked for the silo's

@@ -35,7 +35,7 @@ internal sealed class LocalTimeMembershipTable(IMembershipTable inner, TimeProvi
                 _sightings.Remove(silo);
             // After a table outage, treat all heartbeats as fresh. The other silos could not write theirs either, and
             // Orleans backs off further after each failure.
-            if (_wasAway) foreach (SiloSighting sighting in _sightings.Values) sighting.ForgetSilence();
+            if (_wasAway) foreach (SiloSighting sighting in _sightings.Values) sighting.CountAsHeard();
             _wasAway = false;
             return Translate(table);
         }

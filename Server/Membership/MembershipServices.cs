@@ -7,10 +7,10 @@ namespace Orleans.Raft.Server;
 /// <summary>Wraps a membership table in the rules that apply wherever the table is kept.</summary>
 internal static class MembershipServices
 {
-    /// <param name="silenceLimit">After a silo has written no heartbeat for this long, its vote is no longer needed to
+    /// <param name="unheardLimit">After a silo has written no heartbeat for this long, its vote is no longer needed to
     /// declare another silo dead.</param>
     public static void AddMembership(this IServiceCollection services, Func<IServiceProvider, IMembershipTable> table,
-        TimeSpan silenceLimit)
+        TimeSpan unheardLimit)
     {
         services.AddSingleton(provider => new OneNameMembershipTable(table(provider)));
         services.AddSingleton<IMembershipTable>(provider => new HeartbeatMembershipTable(
@@ -24,7 +24,7 @@ internal static class MembershipServices
             membership.IAmAliveTablePublishTimeout = SiloEntrance.AlivePeriod;
             // Orleans notices missing heartbeats only when it reads the table.
             membership.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-            membership.NumMissedTableIAmAliveLimit = (int)(silenceLimit / SiloEntrance.AlivePeriod);
+            membership.NumMissedTableIAmAliveLimit = (int)(unheardLimit / SiloEntrance.AlivePeriod);
             // Both of these Orleans rules compare another machine's timestamp with the local clock, and neither is
             // needed. A silo that hangs during startup gives up by itself, and a silo that dies during startup fails
             // its probes.

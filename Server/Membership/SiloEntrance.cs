@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// chooses a silo address that no earlier run has used. It also marks crashed silos as dead, because Orleans would
 /// otherwise wait for them to answer. A crashed silo may be an earlier run of this silo, or a silo that died when no
 /// other silo was running to notice. Clocks are never compared: a silo counts as alive if it accepts a connection or if
-/// its heartbeat in the membership table changes. A silo that does neither is called silent.
+/// its heartbeat in the membership table changes. A silo that does neither is called unheard.
 /// </summary>
 /// <param name="own">The endpoint on which this silo will listen. No other process may be listening on it.</param>
 /// <param name="warn">Called with a message if the silo has to wait.</param>
@@ -20,15 +20,15 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     public static readonly TimeSpan AlivePeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a silo must be silent before a single vote is enough to declare it dead. The limit is long because the
+    /// How long a silo must be unheard before a single vote is enough to declare it dead. The limit is long because the
     /// voting silo may itself be cut off from the cluster. It also exceeds the time that a 0.1.0 silo takes to resume
     /// its heartbeats after a database outage: up to 64 s, plus 30 s if a heartbeat hangs.
     /// </summary>
-    public static readonly TimeSpan SilenceLimit = 50 * AlivePeriod;
+    public static readonly TimeSpan UnheardLimit = 50 * AlivePeriod;
 
     /// <summary>
-    /// How long an active silo must be silent before a new silo takes over its name. The limit can be short, because an
-    /// active silo that can reach the table writes a heartbeat at least every 5 s: see
+    /// How long an active silo must be unheard before a new silo takes over its name. The limit can be short, because
+    /// an active silo that can reach the table writes a heartbeat at least every 5 s: see
     /// <see cref="HeartbeatMembershipTable"/>.
     /// </summary>
     public static readonly TimeSpan TakeoverLimit = 5 * AlivePeriod;
@@ -54,9 +54,10 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     public SiloAddress? EarlierRun { get; init; }
 
     /// <summary>
-    /// How long to wait for a silent silo when no active silo is known to be alive. Default <see cref="SilenceLimit"/>.
+    /// How long to wait for an unheard silo when no active silo is known to be alive. Default
+    /// <see cref="UnheardLimit"/>.
     /// </summary>
-    public TimeSpan SilenceAllowed { get; init; } = SilenceLimit;
+    public TimeSpan UnheardAllowed { get; init; } = UnheardLimit;
 
     /// <returns>The address of this run of the silo.</returns>
     /// <exception cref="SiloNameTakenException">A running silo has the name.</exception>
@@ -64,9 +65,9 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     {
         await table.InitializeMembershipTableAsync(true, cancellationToken);
         SiloAddress address = SiloAddress.New(own, await ChooseGenerationAsync(cancellationToken));
-        while (await CheckOthersAsync(address, cancellationToken) is { Count: > 0 } silent)
+        while (await CheckOthersAsync(address, cancellationToken) is { Count: > 0 } unheard)
         {
-            if (!_hasWarned) warn?.Invoke(Describe(silent));
+            if (!_hasWarned) warn?.Invoke(Describe(unheard));
             _hasWarned = true;
             await Task.Delay(CheckPeriod, time, cancellationToken);
         }
@@ -86,7 +87,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
     }
 
     /// <summary>Checks every silo that the table does not list as dead.</summary>
-    /// <returns>The silent silos that this silo has to wait for.</returns>
+    /// <returns>The unheard silos that this silo has to wait for.</returns>
     private async Task<List<MembershipEntry>> CheckOthersAsync(SiloAddress address, CancellationToken cancellationToken)
     {
         MembershipEntry[] others = [.. (await ReadTableAsync(cancellationToken)).Members.Select(m => m.Item1)
@@ -96,23 +97,23 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
         MembershipEntry[] living =
             [.. others.Where((entry, i) => results[i] == ProbeResult.Answered || HasWritten(entry))];
         await NoteLivingAsync(living, cancellationToken);
-        List<MembershipEntry> silent = [.. others.Where((entry, i) =>
-            results[i] == ProbeResult.Silent && !_living.Contains(entry.SiloAddress))];
-        // If the cluster is up, leave silent silos to its normal failure detection, in which this silo takes part after
-        // joining. Wait only for a silent silo that has the same name as this silo.
-        if (_isClusterUp) silent.RemoveAll(entry => entry.SiloName != name.Value);
+        List<MembershipEntry> unheard = [.. others.Where((entry, i) =>
+            results[i] == ProbeResult.NoAnswer && !_living.Contains(entry.SiloAddress))];
+        // If the cluster is up, leave unheard silos to its normal failure detection, in which this silo takes part
+        // after joining. Wait only for an unheard silo that has the same name as this silo.
+        if (_isClusterUp) unheard.RemoveAll(entry => entry.SiloName != name.Value);
         IEnumerable<MembershipEntry> gone = others.Where((_, i) => results[i] == ProbeResult.Ended)
-            .Concat(silent.Where(entry => SilenceOf(entry) > LimitOf(entry)));
+            .Concat(unheard.Where(entry => UnheardFor(entry) > LimitOf(entry)));
         await DeclareDeadAsync([.. gone.Select(entry => entry.SiloAddress).Except(_living)], address,
             cancellationToken);
-        return silent;
+        return unheard;
     }
 
     private async Task<ProbeResult> ProbeAsync(SiloAddress silo, CancellationToken cancellationToken)
     {
         if (silo.Endpoint.Equals(own)) return ProbeResult.Ended;
         ProbeResult result = await _probe(silo.Endpoint, cancellationToken);
-        return result == ProbeResult.Silent && silo.Equals(EarlierRun) ? ProbeResult.Ended : result;
+        return result == ProbeResult.NoAnswer && silo.Equals(EarlierRun) ? ProbeResult.Ended : result;
     }
 
     private async Task<MembershipTableData> ReadTableAsync(CancellationToken cancellationToken)
@@ -120,7 +121,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
         long start = time.GetTimestamp();
         MembershipTableData data = await table.ReadAllAsync(cancellationToken);
         // A slow read suggests a table outage, during which other silos could not write their heartbeats either.
-        // Restart the measurement of their silence.
+        // Restart the measurement of how long they are unheard.
         if (time.GetElapsedTime(start) > HeartbeatMembershipTable.WriteLimit) _first.Clear();
         return data;
     }
@@ -147,14 +148,14 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
         return _first[entry.SiloAddress].Heartbeat != entry.IAmAliveTime;
     }
 
-    private TimeSpan SilenceOf(MembershipEntry entry) => time.GetElapsedTime(_first[entry.SiloAddress].ReadAt);
+    private TimeSpan UnheardFor(MembershipEntry entry) => time.GetElapsedTime(_first[entry.SiloAddress].ReadAt);
 
     /// <summary>
-    /// How long a silo may stay silent. The short takeover limit applies only if it has this silo's name and is active,
-    /// because only active silos write heartbeats.
+    /// How long a silo may stay unheard. The short takeover limit applies only if it has this silo's name and is
+    /// active, because only active silos write heartbeats.
     /// </summary>
     private TimeSpan LimitOf(MembershipEntry entry) =>
-        entry.SiloName == name.Value && entry.Status == SiloStatus.Active ? TakeoverLimit : SilenceAllowed;
+        entry.SiloName == name.Value && entry.Status == SiloStatus.Active ? TakeoverLimit : UnheardAllowed;
 
     private async Task DeclareDeadAsync(HashSet<SiloAddress> gone, SiloAddress address,
         CancellationToken cancellationToken)
@@ -173,10 +174,11 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
         }
     }
 
-    private string Describe(List<MembershipEntry> silent) =>
-        $"{name} waits for {string.Join(", ", silent.Select(entry => $"{entry.SiloName} at {entry.SiloAddress.Endpoint}"))}"
-        + ", which cannot be reached from here but may still be running. A silent silo counts as dead after at most "
-        + $"{silent.Max(LimitOf).TotalSeconds} s.";
+    private string Describe(List<MembershipEntry> unheard) =>
+        $"{name} waits for "
+        + string.Join(", ", unheard.Select(entry => $"{entry.SiloName} at {entry.SiloAddress.Endpoint}"))
+        + ", which cannot be reached from here but may still be running. Such a silo counts as dead after at most "
+        + $"{unheard.Max(LimitOf).TotalSeconds} s.";
 }
 
 /// <summary>Thrown when a running silo already has the name of the starting silo.</summary>

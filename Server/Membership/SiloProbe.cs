@@ -13,7 +13,7 @@ internal enum ProbeResult
     Ended,
 
     /// <summary>The silo did not answer. It may still run.</summary>
-    Silent,
+    NoAnswer,
 }
 
 /// <summary>Tries to connect to silos.</summary>
@@ -40,11 +40,11 @@ internal sealed class SiloProbe(TimeProvider time)
         {
             return failure.SocketErrorCode == SocketError.ConnectionRefused && _machine.Has(silo.Address)
                 ? ProbeResult.Ended
-                : ProbeResult.Silent;
+                : ProbeResult.NoAnswer;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return ProbeResult.Silent;
+            return ProbeResult.NoAnswer;
         }
     }
 }

@@ -46,7 +46,7 @@ internal sealed class SiloSighting
         _votes = votes;
     }
 
-    public void ForgetSilence() => _heartbeatRead = new Moment(_time);
+    public void CountAsHeard() => _heartbeatRead = new Moment(_time);
 
     /// <summary>Makes an entry whose times Orleans may compare with this machine's clock.</summary>
     public MembershipEntry Translate(MembershipEntry entry)

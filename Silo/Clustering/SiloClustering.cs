@@ -52,7 +52,7 @@ internal static class SiloClustering
             });
         silo.Services.AddMembership(services => settings.Database is null
             ? new FileMembershipTable(settings.Membership)
-            : ActivatorUtilities.CreateInstance<AdoNetClusteringTable>(services), SiloEntrance.SilenceLimit);
+            : ActivatorUtilities.CreateInstance<AdoNetClusteringTable>(services), SiloEntrance.UnheardLimit);
     }
 
     /// <summary>Decides whether the silo forms the store or joins it, just before its node is opened.</summary>

@@ -17,7 +17,7 @@ internal sealed class HealthServer : IAsyncDisposable
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(server => server.ListenAnyIP(endpoint.Port));
-        builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
+        builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
         _application = builder.Build();
         _application.Run(context => AnswerAsync(context, health));
         await _application.StartAsync(cancellationToken);

@@ -54,7 +54,7 @@ internal sealed class StopSignals : IDisposable
 
 /// <summary>Leaves signals to <see cref="StopSignals"/>. The host's own handler would stop the silo before it has
 /// handed over its leadership.</summary>
-internal sealed class SilentLifetime : Microsoft.Extensions.Hosting.IHostLifetime
+internal sealed class NoSignalsLifetime : Microsoft.Extensions.Hosting.IHostLifetime
 {
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

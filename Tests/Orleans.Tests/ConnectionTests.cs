@@ -18,7 +18,8 @@ public sealed class ConnectionTests
     {
         var options = new OrleansRaftClientOptions { AttemptTimeout = TimeSpan.FromMilliseconds(20) };
         _connection = new ClusterConnection(
-            Silence.Of<IClusterClient>(_keys.Add), Options.Create(options), NullLogger<ClusterConnection>.Instance);
+            NeverAnswers.Of<IClusterClient>(_keys.Add), Options.Create(options),
+            NullLogger<ClusterConnection>.Instance);
     }
 
     [Fact]
@@ -43,14 +44,14 @@ public sealed class ConnectionTests
     }
 
     /// <summary>A cluster whose grains never answer.</summary>
-    public class Silence : DispatchProxy
+    public class NeverAnswers : DispatchProxy
     {
         private Action<long> _asked = _ => { };
 
         public static T Of<T>(Action<long> asked) where T : class
         {
-            T proxy = Create<T, Silence>();
-            ((Silence)(object)proxy)._asked = asked;
+            T proxy = Create<T, NeverAnswers>();
+            ((NeverAnswers)(object)proxy)._asked = asked;
             return proxy;
         }
 

@@ -42,9 +42,9 @@ public sealed class GatewayKeysTests
     {
         for (uint group = 1; group <= 3; group++)
             for (int i = 0; i < 10; i++) Call(group, $"silo-{group}", Three);
-        int silent = _keys.Choose(2);
-        Assert.Equal("silo-2", Three(silent));
-        _keys.Fail(2, silent);
+        int unheard = _keys.Choose(2);
+        Assert.Equal("silo-2", Three(unheard));
+        _keys.Fail(2, unheard);
         for (int i = 0; i < 50; i++)
             for (uint group = 1; group <= 3; group++)
                 Assert.NotEqual("silo-2", Call(group, group == 1 ? "silo-1" : "silo-3", Three));
@@ -54,9 +54,9 @@ public sealed class GatewayKeysTests
     public void A_silo_that_gave_no_answer_is_used_again_once_it_leads_and_answers()
     {
         for (int i = 0; i < 10; i++) Call(1, "silo-2", Three);
-        int silent = _keys.Choose(1);
-        Assert.Equal("silo-2", Three(silent));
-        _keys.Fail(1, silent);
+        int unheard = _keys.Choose(1);
+        Assert.Equal("silo-2", Three(unheard));
+        _keys.Fail(1, unheard);
         int calls = 0;
         while (Call(1, "silo-2", Three) != "silo-2") Assert.True(++calls < 100);
     }

@@ -35,7 +35,7 @@ public sealed class MembershipTuningTests
     }
 
     /// <summary>
-    /// After a failed heartbeat, a silo of version 0.1.0 waits up to 64 s. A silo that is silent for that long must
+    /// After a failed heartbeat, a silo of version 0.1.0 waits up to 64 s. A silo that is unheard for that long must
     /// still count when Orleans calculates how many votes it needs. Otherwise a single vote could declare a silo dead.
     /// </summary>
     [Fact]

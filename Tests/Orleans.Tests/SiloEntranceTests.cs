@@ -21,24 +21,24 @@ public sealed class SiloEntranceTests
     public SiloEntranceTests() => _time = new VirtualTime(_scheduler);
 
     [Fact]
-    public async Task A_silo_counts_as_dead_only_when_silent_for_longer_than_the_heartbeat_backoff()
+    public async Task A_silo_counts_as_dead_only_when_unheard_for_longer_than_the_heartbeat_backoff()
     {
-        SiloAddress silent = Add(2, ProbeResult.Silent);
+        SiloAddress unheard = Add(2, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-1");
-        // A live silo can be silent this long: up to 30 s for a heartbeat to fail, plus up to 64 s before the retry.
+        // A live silo can be unheard this long: up to 30 s for a heartbeat to fail, plus up to 64 s before the retry.
         _time.Advance(TimeSpan.FromSeconds(64 + 30));
-        Assert.Equal(SiloStatus.Active, _table.Find(silent).Status);
+        Assert.Equal(SiloStatus.Active, _table.Find(unheard).Status);
         Assert.False(entering.IsCompleted);
         Assert.Contains("silo-1 waits for silo-2 at 127.0.0.1:2,", Assert.Single(_warnings), StringComparison.Ordinal);
         _time.Advance(TimeSpan.FromSeconds(10));
-        Assert.Equal(SiloStatus.Dead, _table.Find(silent).Status);
-        Assert.Equal(await entering, Assert.Single(_table.Find(silent).SuspectTimes!).Item1);
+        Assert.Equal(SiloStatus.Dead, _table.Find(unheard).Status);
+        Assert.Equal(await entering, Assert.Single(_table.Find(unheard).SuspectTimes!).Item1);
     }
 
     [Fact]
     public void A_silo_that_answers_only_a_later_attempt_is_alive()
     {
-        SiloAddress slow = Add(2, ProbeResult.Silent);
+        SiloAddress slow = Add(2, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-1");
         _time.Advance(TimeSpan.FromSeconds(50));
         _results[2] = ProbeResult.Answered;
@@ -54,7 +54,7 @@ public sealed class SiloEntranceTests
     [Fact]
     public void A_silo_whose_heartbeat_changes_is_alive_although_it_cannot_be_reached()
     {
-        SiloAddress beating = Add(2, ProbeResult.Silent);
+        SiloAddress beating = Add(2, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-1");
         _time.Advance(TimeSpan.FromSeconds(64));
         _table.Beat(beating, s_longAgo.AddYears(-1));
@@ -64,12 +64,12 @@ public sealed class SiloEntranceTests
     }
 
     [Fact]
-    public void Silos_that_are_up_decide_whether_a_silent_one_is_dead()
+    public void Silos_that_are_up_decide_whether_an_unheard_one_is_dead()
     {
         Add(2, ProbeResult.Answered);
-        SiloAddress silent = Add(3, ProbeResult.Silent);
+        SiloAddress unheard = Add(3, ProbeResult.NoAnswer);
         Assert.True(Enter("silo-1").IsCompletedSuccessfully);
-        Assert.Equal(SiloStatus.Active, _table.Find(silent).Status);
+        Assert.Equal(SiloStatus.Active, _table.Find(unheard).Status);
     }
 
     /// <summary>
@@ -81,17 +81,17 @@ public sealed class SiloEntranceTests
     [InlineData(false)]
     public async Task A_silo_that_died_returns_at_another_address_within_seconds(bool isClusterUp)
     {
-        Add(2, isClusterUp ? ProbeResult.Answered : ProbeResult.Silent);
-        SiloAddress dead = Add(3, ProbeResult.Silent);
+        Add(2, isClusterUp ? ProbeResult.Answered : ProbeResult.NoAnswer);
+        SiloAddress dead = Add(3, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-3");
         // The longest time between two heartbeats of a running silo.
         _time.Advance(SiloEntrance.AlivePeriod + HeartbeatMembershipTable.WriteLimit);
         Assert.Equal(SiloStatus.Active, _table.Find(dead).Status);
         _time.Advance(TimeSpan.FromSeconds(6));
         Assert.Equal(SiloStatus.Dead, _table.Find(dead).Status);
-        // If no silo is up, the starting silo still waits for a silent silo that has a different name.
+        // If no silo is up, the starting silo still waits for an unheard silo that has a different name.
         Assert.Equal(isClusterUp, entering.IsCompleted);
-        _time.Advance(SiloEntrance.SilenceLimit);
+        _time.Advance(SiloEntrance.UnheardLimit);
         Assert.Equal(await entering, Assert.Single(_table.Find(dead).SuspectTimes!).Item1);
     }
 
@@ -99,7 +99,7 @@ public sealed class SiloEntranceTests
     public void A_name_is_refused_if_its_holder_writes_a_heartbeat_although_it_cannot_be_reached()
     {
         Add(2, ProbeResult.Answered);
-        SiloAddress holder = Add(3, ProbeResult.Silent);
+        SiloAddress holder = Add(3, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-3");
         _time.Advance(TimeSpan.FromSeconds(5));
         _table.Beat(holder, s_longAgo.AddYears(-1));
@@ -110,9 +110,9 @@ public sealed class SiloEntranceTests
 
     /// <summary>No silo can write heartbeats while the table is unavailable.</summary>
     [Fact]
-    public void Silence_does_not_count_while_the_table_does_not_answer()
+    public void Time_unheard_does_not_count_while_the_table_does_not_answer()
     {
-        SiloAddress holder = Add(3, ProbeResult.Silent);
+        SiloAddress holder = Add(3, ProbeResult.NoAnswer);
         Task<SiloAddress> entering = Enter("silo-3");
         _time.Advance(TimeSpan.FromSeconds(1));
         var answer = new TaskCompletionSource();
@@ -132,7 +132,7 @@ public sealed class SiloEntranceTests
     [InlineData(SiloStatus.ShuttingDown)]
     public void A_silo_that_starts_or_stops_keeps_its_name_for_longer(SiloStatus status)
     {
-        SiloAddress holder = Add(3, ProbeResult.Silent);
+        SiloAddress holder = Add(3, ProbeResult.NoAnswer);
         _table.Change(holder, entry => entry.Status = status);
         Task<SiloAddress> entering = Enter("silo-3");
         _time.Advance(TimeSpan.FromSeconds(99));

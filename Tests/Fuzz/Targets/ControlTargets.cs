@@ -77,8 +77,8 @@ internal sealed class ControlFrameTarget : FuzzTarget
                 random.Below(int.MaxValue), random.Below(int.MaxValue), random.Below(1000) / 8.0,
                 random.OneIn(2) ? random.Bytes(9) : null, members)
             {
-                Merges = random.OneIn(2) ? default : new MergeMarks(AnyMerge(random), random.OneIn(2), AnyMerge(random),
-                    AnyMerge(random)),
+                Merges = random.OneIn(2) ? default : new MergeProgress(AnyMerge(random), random.OneIn(2),
+                    AnyMerge(random), AnyMerge(random)),
             };
         }
         var left = new GroupId[random.Below(3)];

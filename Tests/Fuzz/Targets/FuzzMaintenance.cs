@@ -5,13 +5,13 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>Generates maintenance operations: replica notes, and the writes of a restore.</summary>
 internal static class FuzzMaintenance
 {
-    private const int Floor = 50;
+    private const int BaseVersion = 50;
 
     public static byte[] Any(FuzzRandom random) => random.Below(4) switch
     {
         0 => new ReplicaNote((NoteKind)(1 + random.Below(4)), random.Number()).Encode(),
-        1 => Operation.RaiseVersions(Floor, KeyRange.Of(FuzzBatches.Key(random))),
-        _ => Operation.Load(Floor, [Row(random), Row(random)], new ByteBuffer()),
+        1 => Operation.RaiseVersions(BaseVersion, KeyRange.Of(FuzzBatches.Key(random))),
+        _ => Operation.Load(BaseVersion, [Row(random), Row(random)], new ByteBuffer()),
     };
 
     /// <summary>Reads a well-formed operation, and writes it again.</summary>

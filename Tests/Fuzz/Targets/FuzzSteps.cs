@@ -6,8 +6,8 @@ namespace Orleans.Raft.Fuzz;
 internal static class FuzzSteps
 {
     /// <summary>
-    /// Generates a random transaction or step. It uses only a few distinct ids and epochs, so that steps often refer to
-    /// the same transaction.
+    /// Generates a random transaction or step. It uses only a few distinct ids and abort counters, so that steps often
+    /// refer to the same transaction.
     /// </summary>
     public static byte[] Any(FuzzRandom random)
     {
@@ -40,12 +40,12 @@ internal static class FuzzSteps
         return kind switch
         {
             OperationKind.Prepare =>
-                TransactionStep.Prepare(step.Id, step.Key, step.Epoch, step.PatienceMilliseconds, content),
-            OperationKind.Decide => TransactionStep.Decide(step.Id, step.Key, step.Epoch, parts, content),
+                TransactionStep.Prepare(step.Id, step.Key, step.AbortCounter, step.PatienceMilliseconds, content),
+            OperationKind.Decide => TransactionStep.Decide(step.Id, step.Key, step.AbortCounter, parts, content),
             OperationKind.Finish =>
                 TransactionStep.Finish(step.Id, new KeyRange(step.Key.ToArray(), step.End.ToArray()), step.IsCommitted),
             OperationKind.Forget => TransactionStep.Forget(step.Id, step.Key),
-            _ => TransactionStep.Resolve(step.Id, step.Key, step.Epoch),
+            _ => TransactionStep.Resolve(step.Id, step.Key, step.AbortCounter),
         };
     }
 

@@ -46,7 +46,7 @@ public sealed class ControlFrameTests
         Assert.Equal([new GroupId(9)], report.Left);
         Assert.Equal([new ReplicaSighting(new GroupId(4), new ReplicaId(6), 8)], report.Leaderless);
         Assert.Equal(((NodeReport)Messages["report"]).Joining, report.Joining);
-        Assert.Equal(new MergeMarks(new(3), true, new(4), new(5)), group.Merges);
+        Assert.Equal(new MergeProgress(new(3), true, new(4), new(5)), group.Merges);
         Assert.Equal([new MergeTrouble(new(9), "too large")], report.MergeTroubles);
         Assert.Equal([new MergedGroup(new GroupId(8), new GroupId(2))], orders.Merged);
         ControlFrame.TryDecode(ControlFrame.Encode(Address, Messages["part"]), out _, out read);
@@ -223,7 +223,7 @@ public sealed class ControlFrameTests
             new GroupReport(Group(2), new Term(5), 1000, 10, 12.5, [1, 2],
                 [new ModelMember(new ReplicaId(2), true, TimeSpan.FromMilliseconds(30))])
             {
-                Merges = new MergeMarks(new(3), HasTaken: true, new(4), new(5)),
+                Merges = new MergeProgress(new(3), HasTaken: true, new(4), new(5)),
             },
             new GroupReport(Group(3), new Term(6), 0, 0, 0, null, []),
         ], [new GroupId(9)], [new ReplicaSighting(new GroupId(4), new ReplicaId(6), 8)],

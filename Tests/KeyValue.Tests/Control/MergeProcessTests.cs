@@ -14,9 +14,9 @@ public sealed class MergeProcessTests
     private static readonly PlannedMerge Running = new(Id, new GroupId(1), new GroupId(2), 3, IsAsked: true, "asked");
     private static readonly PlannedMerge Abandoning = Running with { Phase = MergePhase.Abandoning, Problem = "late" };
     private static readonly PlannedMerge Abandoned = Abandoning with { Phase = MergePhase.Abandoned };
-    private static readonly MergeMarks Nothing = new(new MergeId(6), HasTaken: true, default, default);
-    private static readonly MergeMarks Taken = new(Id, HasTaken: true, default, default);
-    private static readonly MergeMarks GivenUp = new(Id, HasTaken: false, default, default);
+    private static readonly MergeProgress Nothing = new(new MergeId(6), HasTaken: true, default, default);
+    private static readonly MergeProgress Taken = new(Id, HasTaken: true, default, default);
+    private static readonly MergeProgress GivenUp = new(Id, HasTaken: false, default, default);
     private static readonly MergeView Fine = new(Nothing, Nothing, A, B, Seconds(1), null);
 
     [Fact]

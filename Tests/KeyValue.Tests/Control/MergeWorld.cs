@@ -152,7 +152,7 @@ internal sealed class MergeWorld : IControlNode
     {
         ulong number = _numbers[group.Leader] = _numbers.GetValueOrDefault(group.Leader) + 1;
         GroupReport[] groups = leads && !(group.Descriptor.Group == Source.Descriptor.Group && IsSourceRetired)
-            ? [new GroupReport(group.Descriptor, new Term(1), group.Bytes, 10, 0, null, []) { Merges = group.Marks }]
+            ? [new GroupReport(group.Descriptor, new Term(1), group.Bytes, 10, 0, null, []) { Merges = group.Progress }]
             : [];
         var sighting = new ReplicaSighting(group.Descriptor.Group, new ReplicaId(1), 1);
         bool isSource = group.Descriptor.Group == Source.Descriptor.Group;
@@ -262,7 +262,7 @@ internal sealed record WorldMergeGroup(GroupDescriptor Formed, NodeName Leader)
 
     public long Bytes { get; set; } = Formed.Group.Value * 1000;
 
-    public MergeMarks Marks => new(_last, HasTaken, _frozen, _incoming);
+    public MergeProgress Progress => new(_last, HasTaken, _frozen, _incoming);
 
     public bool Freeze(MergeId merge)
     {

@@ -70,7 +70,7 @@ public sealed class BalanceTests
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(6);
         for (uint id = 1; id <= 6; id++) world.Add(id, 10, 1, 2, 3);
-        world.Silence(4, Options.SuspectAfter);
+        world.SetUnheard(4, Options.SuspectAfter);
         world.Intend(5, NodeIntent.Draining);
         world.Run(100);
         Assert.Equal(0, world.ReplicasOn(Name(4)) + world.ReplicasOn(Name(5)));
@@ -83,7 +83,7 @@ public sealed class BalanceTests
         PlacementWorld world = new PlacementWorld(Options) { IsBalanceOn = false }.WithNodes(5);
         for (uint id = 1; id <= 4; id++) world.Add(id, 10, 1, 2, 3);
         Assert.Empty(world.Decide());
-        world.Silence(3, Gone);
+        world.SetUnheard(3, Gone);
         Assert.Equal(4, world.Decide().OfType<AddLearnerDecision>().Count());
     }
 
@@ -148,7 +148,7 @@ public sealed class BalanceTests
         PlacementWorld world = new PlacementWorld(Options).WithNodes(6, i => $"zone-{(i - 1) % 3}");
         for (int id = 1; id <= 6; id++) world.Add((uint)id, 10, 1 + 3 * (id % 2), 2 + 3 * (id / 2 % 2), 3);
         world.Run(500);
-        world.Silence(3, Gone);
+        world.SetUnheard(3, Gone);
         world.Run(500);
         Assert.All(world.Groups.Values, group => Assert.Equal(3, world.ZonesOf(group)));
         Assert.Equal(6, world.ReplicasOn(Name(6)));
@@ -199,7 +199,7 @@ public sealed class BalanceTests
     }
 
     [Fact]
-    public void Leadership_is_not_handed_to_a_lagging_or_silent_replica()
+    public void Leadership_is_not_handed_to_a_lagging_or_unheard_replica()
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(3);
         for (uint id = 1; id <= 4; id++)
@@ -207,7 +207,7 @@ public sealed class BalanceTests
             WorldGroup group = world.Add(id, 10, 1, 2, 3);
             group.Members[1].RoundsToGo = 1;
         }
-        world.Silence(3, Options.SuspectAfter);
+        world.SetUnheard(3, Options.SuspectAfter);
         Assert.Empty(world.Decide());
         foreach (WorldGroup group in world.Groups.Values) group.CatchUp();
         Assert.All(world.Decide(), d => Assert.Equal(Name(2), Assert.IsType<TransferDecision>(d).To));

@@ -22,7 +22,7 @@ public sealed class PlacementSimulationTests
         int joining = world.Nodes.Count + 1;
         world.Nodes[Name(joining)] = new ModelNode(Name(joining), world.Nodes[Name(1)].Zone);
         if (random.Next(2) == 0) world.Intend(1 + random.Next(world.Nodes.Count), NodeIntent.Draining);
-        if (random.Next(2) == 0) world.Silence(1 + random.Next(world.Nodes.Count), Gone);
+        if (random.Next(2) == 0) world.SetUnheard(1 + random.Next(world.Nodes.Count), Gone);
         if (random.Next(2) == 0) world.Groups.Values.First().Bytes *= 5;
         world.Run(100 + 60 * (replicas + 10 * world.Options.ReplicaCount));
         Require(world);
@@ -79,7 +79,7 @@ public sealed class PlacementSimulationTests
         }
         for (int node = 1; node <= nodes; node++)
         {
-            if (random.Next(8) == 0) world.Silence(node, random.Next(2) == 0 ? Gone : world.Options.SuspectAfter);
+            if (random.Next(8) == 0) world.SetUnheard(node, random.Next(2) == 0 ? Gone : world.Options.SuspectAfter);
             else if (random.Next(8) == 0) world.Intend(node, NodeIntent.Draining);
             else if (random.Next(12) == 0) world.Intend(node, NodeIntent.Removed);
         }

@@ -41,7 +41,7 @@ internal sealed class PlacementWorld(PlacementOptions options)
         return group;
     }
 
-    public void Silence(int node, TimeSpan time)
+    public void SetUnheard(int node, TimeSpan time)
     {
         Nodes[Name(node)] = Nodes[Name(node)] with { SilentFor = time };
         foreach (WorldGroup group in Groups.Values) Elect(group);

@@ -44,7 +44,7 @@ public sealed class RepairTests
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
         world.Add(1, 10, 1, 2, 3, 4);
-        world.Silence(3, Gone);
+        world.SetUnheard(3, Gone);
         var remove = Assert.IsType<RemoveReplicaDecision>(Assert.Single(world.Decide()));
         Assert.Equal(new ReplicaId(3), remove.Replica);
     }
@@ -79,7 +79,7 @@ public sealed class RepairTests
         world.Apply(given);
         Assert.Equal(Name(5), Assert.IsType<AddLearnerDecision>(Assert.Single(world.Decide())).Node);
         // With node-5 gone too, the controller tries node-4 again rather than leave the group a replica short.
-        world.Silence(5, Gone);
+        world.SetUnheard(5, Gone);
         Assert.Equal(Name(4), Assert.IsType<AddLearnerDecision>(Assert.Single(world.Decide())).Node);
     }
 
@@ -101,7 +101,7 @@ public sealed class RepairTests
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
         world.Add(1, 10, 1, 2, 3, 4);
         // Three of four replicas are alive. Removing a live one would leave two of three.
-        world.Silence(4, Options.SuspectAfter);
+        world.SetUnheard(4, Options.SuspectAfter);
         RemoveReplicaDecision first = Assert.IsType<RemoveReplicaDecision>(Assert.Single(world.Decide()));
         Assert.NotEqual(new ReplicaId(4), first.Replica);
         // Now the leader does not hear from r3 either, so only an unresponsive replica may be removed.
@@ -120,13 +120,13 @@ public sealed class RepairTests
     }
 
     [Fact]
-    public void A_silent_node_keeps_its_replicas_until_it_counts_as_gone()
+    public void An_unheard_node_keeps_its_replicas_until_it_counts_as_gone()
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
         world.Add(1, 10, 1, 2, 3);
-        world.Silence(3, Options.GoneAfter - TimeSpan.FromSeconds(1));
+        world.SetUnheard(3, Options.GoneAfter - TimeSpan.FromSeconds(1));
         Assert.Empty(world.Decide());
-        world.Silence(3, Options.GoneAfter);
+        world.SetUnheard(3, Options.GoneAfter);
         var add = Assert.IsType<AddLearnerDecision>(Assert.Single(world.Decide()));
         Assert.Equal((Name(4), (NodeName?)Name(3)), (add.Node, add.InsteadOf));
         Assert.Contains("node-3 is gone", add.Reason);
@@ -137,7 +137,7 @@ public sealed class RepairTests
     {
         PlacementWorld world = new PlacementWorld(Options) { CatchUpRounds = () => 3 }.WithNodes(4);
         WorldGroup group = world.Add(1, 10, 1, 2, 3);
-        world.Silence(3, Gone);
+        world.SetUnheard(3, Gone);
         world.Apply(Assert.Single(world.Decide()));
         for (int round = 0; round < 3; round++)
         {
@@ -182,7 +182,7 @@ public sealed class RepairTests
         WorldGroup group = world.Add(1, 10, 1, 2, 3);
         group.Move = new PlannedMove(Name(3), Name(4), IsAsked: true, "an administrator asked for it");
         group.Join(Name(4), ReplicaRole.Learner);
-        world.Silence(4, Gone);
+        world.SetUnheard(4, Gone);
         world.Apply(Assert.IsType<RemoveReplicaDecision>(Assert.Single(world.Decide())));
         EndMoveDecision end = Assert.IsType<EndMoveDecision>(Assert.Single(world.Decide()));
         Assert.False(end.HasArrived);
@@ -235,7 +235,7 @@ public sealed class RepairTests
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(5);
         for (uint id = 1; id <= 10; id++) world.Add(id, 10, 1 + (int)(id % 2), 3, 5);
-        world.Silence(5, Gone);
+        world.SetUnheard(5, Gone);
         world.Run(100);
         Assert.Equal(0, world.ReplicasOn(Name(5)));
         Assert.All(world.UpNodes, node => Assert.InRange(world.ReplicasOn(node), 7, 8));
@@ -268,7 +268,7 @@ public sealed class RepairTests
         world.Add(3, 10, 3, 4, 1);
         world.Add(4, 10, 4, 1, 2);
         Assert.Empty(world.Decide());
-        world.Silence(2, Gone);
+        world.SetUnheard(2, Gone);
         Assert.Contains(world.Decide(), d => d is AddLearnerDecision { InsteadOf: { } from } && from == Name(2)
             && d.Group == GroupId.Meta);
     }

@@ -104,7 +104,7 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
             parts ?? Use);
 
         static void UseOwnLifetime(ISiloBuilder builder) =>
-            builder.UseOrleansRaftClustering().Services.AddSingleton<IHostLifetime, Silo.SilentLifetime>();
+            builder.UseOrleansRaftClustering().Services.AddSingleton<IHostLifetime, Silo.NoSignalsLifetime>();
 
         static void Use(ISiloBuilder builder) => builder.UseOrleansRaftClustering();
     }

@@ -78,11 +78,11 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
     [Fact]
     public async Task A_stopping_silo_does_not_wait_for_a_store_without_a_majority()
     {
-        var silent = new InterceptedStore(cluster.Store) { Before = _ => new TaskCompletionSource().Task };
-        var directory = new RaftGrainDirectory(new(silent), _keys, NullLogger.Instance, new(canceled: true));
+        var unheard = new InterceptedStore(cluster.Store) { Before = _ => new TaskCompletionSource().Task };
+        var directory = new RaftGrainDirectory(new(unheard), _keys, NullLogger.Instance, new(canceled: true));
         for (int i = 0; i < 3; i++)
             await directory.Unregister(Address(NewGrain(), Gone(1))).WaitAsync(RaftTestCluster.Deadline);
-        Assert.Equal(3, silent.Calls);
+        Assert.Equal(3, unheard.Calls);
     }
 
     private static SiloAddress Gone(int generation) => SiloAddress.New(IPAddress.IPv6Loopback, 1, generation);

@@ -208,7 +208,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_removed_replica_that_was_silent_for_a_while_is_given_time_to_hear_of_it()
+    public void A_removed_replica_that_was_unheard_for_a_while_is_given_time_to_hear_of_it()
     {
         // r4 is cut off just before its removal and returns just after it. This leader must tell it, because a new
         // leader would not.

@@ -200,7 +200,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Truncation_lowers_the_durable_mark_at_once()
+    public void Truncation_lowers_the_durable_index_at_once()
     {
         var lone = new Lone(disk: TestDisk.With(1, ReplicaId.None, 0, 1, 1, 1));
         lone.Replica.PersistsAtOnce = false;
@@ -253,7 +253,7 @@ public sealed class AsynchronousPersistenceTests
     }
 
     [Fact]
-    public void Snapshot_lowers_the_durable_mark_until_it_is_written()
+    public void Snapshot_lowers_the_durable_index_until_it_is_written()
     {
         Lone lone = SlowFollower();
         lone.Step(2, Append(1, EntryId.Zero, 1, 1, 1, 1));

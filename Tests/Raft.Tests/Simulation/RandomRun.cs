@@ -12,7 +12,7 @@ internal sealed class RandomRun
     private readonly bool _changesMembers;
     private readonly bool _fallsSilent;
     private readonly Cluster _cluster;
-    private readonly Dictionary<(ReplicaId, ulong), LogIndex> _readFloors = [];
+    private readonly Dictionary<(ReplicaId, ulong), LogIndex> _leastReadIndexes = [];
     private SplitMix64 _random;
     private ulong _nextRequest = 1;
     private int _proposed;
@@ -181,7 +181,7 @@ internal sealed class RandomRun
     {
         if (!replica.IsUp) return;
         if (replica.Node.HasLease(_cluster.Now) && replica.Node.LastApplied == replica.Node.CommitIndex) LeaseReads++;
-        _readFloors[(replica.Id, _nextRequest)] = _cluster.Checker.LastCommitted.Index;
+        _leastReadIndexes[(replica.Id, _nextRequest)] = _cluster.Checker.LastCommitted.Index;
         replica.Node.ReadIndex(_nextRequest++, _cluster.Now);
         replica.Turn(_cluster.Now);
     }
@@ -192,15 +192,15 @@ internal sealed class RandomRun
         {
             foreach (ReadReady read in replica.ReadsReady)
             {
-                Check.That(_readFloors.Remove((replica.Id, read.RequestId), out LogIndex floor),
+                Check.That(_leastReadIndexes.Remove((replica.Id, read.RequestId), out LogIndex least),
                     $"{replica.Id} answered {read} twice");
-                Check.That(read.Index >= floor,
-                    $"{replica.Id} reads at {read.Index}; {floor} was committed when the read began");
+                Check.That(read.Index >= least,
+                    $"{replica.Id} reads at {read.Index}; {least} was committed when the read began");
                 Reads++;
             }
 
             foreach (ulong failed in replica.ReadsFailed)
-                Check.That(_readFloors.Remove((replica.Id, failed)), $"{failed} failed twice");
+                Check.That(_leastReadIndexes.Remove((replica.Id, failed)), $"{failed} failed twice");
             replica.ReadsReady.Clear();
             replica.ReadsFailed.Clear();
         }
@@ -302,8 +302,8 @@ internal sealed class RandomRun
         // Only the first few of the writes in flight reach the disk.
         for (int count = Below(3); count > 0 && replica.Writes.Count > 0; count--) replica.WriteWithoutTelling();
         _cluster.Crash(replica.Id.Value);
-        foreach ((ReplicaId, ulong) key in _readFloors.Keys.Where(key => key.Item1 == replica.Id).ToArray())
-            _readFloors.Remove(key);
+        foreach ((ReplicaId, ulong) key in _leastReadIndexes.Keys.Where(key => key.Item1 == replica.Id).ToArray())
+            _leastReadIndexes.Remove(key);
     }
 
     private void FailSnapshotOrRestart(Replica replica)

@@ -35,7 +35,7 @@ public sealed class CoreMutations
 
     [Fact]
     public void Detects_a_truncation_that_does_not_lower_the_durable_index() => Mutation.IsFound(
-        FaultPoint.DurableMarkKeptByTruncation, "r1 takes i3 as durable with t2; the disk has t1", faults =>
+        FaultPoint.DurableIndexKeptByTruncation, "r1 takes i3 as durable with t2; the disk has t1", faults =>
     {
         Lone lone = Start(faults, disk: TestDisk.With(1, ReplicaId.None, 0, 1, 1, 1));
         lone.Step(2, new Heartbeat(T(2), I(0), 1));
@@ -174,12 +174,12 @@ public sealed class CoreMutations
         cluster.Heal();
         cluster.Lose = (_, _, message) => message is AppendEntries;
         cluster.Elect(2);
-        LogIndex floor = BeginRead(cluster, 2);
+        LogIndex least = BeginRead(cluster, 2);
         cluster.DeliverAll();
-        RequireReads(cluster[2], floor);
+        RequireReads(cluster[2], least);
         cluster.Lose = (_, _, _) => false;
         cluster.Run(1);
-        RequireReads(cluster[2], floor);
+        RequireReads(cluster[2], least);
         Assert.Single(cluster[2].ReadsReady);
     });
 
@@ -195,9 +195,9 @@ public sealed class CoreMutations
         cluster.Propose(cluster[2], "new");
         cluster.DeliverAll();
         // r1 has not noticed the election yet. The answers that r2 sent before it voted arrive now.
-        LogIndex floor = BeginRead(cluster, 1);
+        LogIndex least = BeginRead(cluster, 1);
         foreach (RaftMessage answer in answers) cluster.Hand(R(2), R(1), answer);
-        RequireReads(cluster[1], floor);
+        RequireReads(cluster[1], least);
     });
 
     [Fact]
@@ -278,10 +278,10 @@ public sealed class CoreMutations
         return cluster.Checker.LastCommitted.Index;
     }
 
-    private static void RequireReads(Replica replica, LogIndex floor)
+    private static void RequireReads(Replica replica, LogIndex least)
     {
         foreach (ReadReady read in replica.ReadsReady)
-            Assert.True(read.Index >= floor, $"{read} is served; {floor} was committed when the read began");
+            Assert.True(read.Index >= least, $"{read} is served; {least} was committed when the read began");
     }
 
     private static ReadIndexRequest Ask(Lone lone)

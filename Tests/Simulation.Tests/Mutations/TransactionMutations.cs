@@ -16,7 +16,7 @@ public sealed class TransactionMutations
 
     [Fact]
     public void Detects_a_split_that_forgets_aborted_transactions() => Mutation.IsFound(
-        FaultPoint.EpochLostInSplit, "the rows are", InterruptedCommitTests.DecideLateAfterSplit);
+        FaultPoint.AbortCounterLostInSplit, "the rows are", InterruptedCommitTests.DecideLateAfterSplit);
 
     [Fact]
     public void Detects_a_commit_after_an_abort() => Mutation.IsFound(

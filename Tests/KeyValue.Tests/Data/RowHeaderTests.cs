@@ -4,7 +4,7 @@ using Xunit;
 namespace Orleans.Raft.KeyValue.Tests.Data;
 
 /// <summary>Tests the versions and deadlines that a map stores with its values.</summary>
-public sealed class RowMarkTests
+public sealed class RowHeaderTests
 {
     [Theory]
     [InlineData(1, 40)]
@@ -15,16 +15,16 @@ public sealed class RowMarkTests
         var random = new Random(seed);
         byte[][] pool = [.. Enumerable.Range(0, keys).Select(_ => Bytes.RandomKey(random))];
         var map = new OrderedMap();
-        var model = new SortedDictionary<byte[], RowMark>(NaiveByteOrder.Instance);
+        var model = new SortedDictionary<byte[], RowHeader>(NaiveByteOrder.Instance);
         for (int round = 0; round < Effort.Scaled(12); round++)
         {
             for (int i = 0; i < keys; i++) Change(map, model, pool[random.Next(keys)], random);
             OrderedMapSnapshot snapshot = map.Snapshot();
-            KeyValuePair<byte[], RowMark>[] then = [.. model];
+            KeyValuePair<byte[], RowHeader>[] then = [.. model];
             for (int i = 0; i < keys / 4; i++) Change(map, model, pool[random.Next(keys)], random);
             Require(map.Cursor(), [.. model]);
             Require(snapshot.Cursor(), then);
-            Assert.Equal(model.Values.Count(mark => mark.DeadlineMilliseconds > 0), map.CountDeadlines());
+            Assert.Equal(model.Values.Count(header => header.DeadlineMilliseconds > 0), map.CountDeadlines());
 
             OrderedMap upper = map.CutFrom(pool[random.Next(keys)]);
             int below = map.Count;
@@ -42,11 +42,11 @@ public sealed class RowMarkTests
     public void A_map_without_deadlines_finds_nothing_due_without_searching()
     {
         var map = new OrderedMap();
-        for (int i = 0; i < 1000; i++) map.Set(Bytes.Of($"{i}"), [1], new RowMark(5));
+        for (int i = 0; i < 1000; i++) map.Set(Bytes.Of($"{i}"), [1], new RowHeader(5));
         Assert.Equal(long.MaxValue, map.EarliestDeadline);
-        map.Set("k"u8, [1], new RowMark(6, 70));
+        map.Set("k"u8, [1], new RowHeader(6, 70));
         Assert.Equal(70, map.EarliestDeadline);
-        map.Set("k"u8, [1], new RowMark(7));
+        map.Set("k"u8, [1], new RowHeader(7));
         // EarliestDeadline may still show the removed deadline. The next search for expired rows corrects it.
         Assert.Empty(Due(map, 70, 10));
         Assert.Equal(long.MaxValue, map.EarliestDeadline);
@@ -56,8 +56,8 @@ public sealed class RowMarkTests
     public void A_row_that_splits_the_only_leaf_is_found_when_it_is_due()
     {
         var map = new OrderedMap();
-        for (int i = 0; i < MapNode.Capacity; i++) map.Set(Bytes.Of($"{i}"), [1], new RowMark(5));
-        map.Set("k"u8, [1], new RowMark(6, 70));
+        for (int i = 0; i < MapNode.Capacity; i++) map.Set(Bytes.Of($"{i}"), [1], new RowHeader(5));
+        map.Set("k"u8, [1], new RowHeader(6, 70));
         Assert.Single(Due(map, 70, 10));
     }
 
@@ -65,9 +65,9 @@ public sealed class RowMarkTests
     public void Deadlines_are_shifted_to_another_groups_time_and_remain_set()
     {
         var map = new OrderedMap();
-        map.Set("a"u8, [], new RowMark(1, 100));
-        map.Set("b"u8, [], new RowMark(1, long.MaxValue - 1));
-        map.Set("c"u8, [], new RowMark(1));
+        map.Set("a"u8, [], new RowHeader(1, 100));
+        map.Set("b"u8, [], new RowHeader(1, long.MaxValue - 1));
+        map.Set("c"u8, [], new RowHeader(1));
         map.ShiftDeadlines(-150);
         Assert.Equal(1, map.EarliestDeadline);
         map.ShiftDeadlines(200);
@@ -75,7 +75,7 @@ public sealed class RowMarkTests
         Assert.Equal(["a", "b"], Due(map, long.MaxValue - 1, 10));
     }
 
-    private static void Change(OrderedMap map, SortedDictionary<byte[], RowMark> model, byte[] key, Random random)
+    private static void Change(OrderedMap map, SortedDictionary<byte[], RowHeader> model, byte[] key, Random random)
     {
         if (random.Next(4) == 0)
         {
@@ -84,27 +84,27 @@ public sealed class RowMarkTests
         }
         // Most leaves have no row with a deadline.
         long deadline = key[^1] % 8 == 0 ? random.Next(1, 1000) : 0;
-        var mark = new RowMark((ulong)random.NextInt64(), deadline);
-        Assert.Equal(!model.ContainsKey(key), map.Set(key, Bytes.Random(random, 8), mark));
-        model[key] = mark;
+        var header = new RowHeader((ulong)random.NextInt64(), deadline);
+        Assert.Equal(!model.ContainsKey(key), map.Set(key, Bytes.Random(random, 8), header));
+        model[key] = header;
     }
 
-    private static void Require(OrderedMapCursor cursor, KeyValuePair<byte[], RowMark>[] rows)
+    private static void Require(OrderedMapCursor cursor, KeyValuePair<byte[], RowHeader>[] rows)
     {
         bool found = cursor.SeekFirst();
-        foreach ((byte[] key, RowMark mark) in rows)
+        foreach ((byte[] key, RowHeader header) in rows)
         {
             Assert.True(found);
             Assert.Equal(key, cursor.Key);
-            Assert.Equal(mark, cursor.Mark);
+            Assert.Equal(header, cursor.Header);
             found = cursor.MoveNext();
         }
         Assert.False(found);
     }
 
-    private static void RequireDue(OrderedMap map, IEnumerable<KeyValuePair<byte[], RowMark>> rows, Random random)
+    private static void RequireDue(OrderedMap map, IEnumerable<KeyValuePair<byte[], RowHeader>> rows, Random random)
     {
-        KeyValuePair<byte[], RowMark>[] timed = [.. rows.Where(row => row.Value.DeadlineMilliseconds > 0)];
+        KeyValuePair<byte[], RowHeader>[] timed = [.. rows.Where(row => row.Value.DeadlineMilliseconds > 0)];
         for (int look = 0; look < 5; look++)
         {
             int time = random.Next(1, 1000), most = random.Next(1, 50);
