@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -32,7 +33,7 @@ public static class OrleansRaftClientHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         HostAddress[] list = HostAddress.ParseSeeds(
-            seeds ?? builder.Configuration.GetSection("OrleansRaft:Seeds").ReadList() ?? "127.0.0.1");
+            seeds ?? builder.Configuration.GetSection("OrleansRaft:Seeds").ReadList() ?? LocalSeed(builder));
         builder.Services.Configure<ClusterOptions>(SeedConfiguration.NameCluster);
         builder.Services.AddSingleton<IGatewayListProvider>(services => new SeedGatewayList(
             services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId, list,
@@ -57,5 +58,15 @@ public static class OrleansRaftClientHostingExtensions
         services.AddSingleton<ClientSecurity>().AddOptions<ClientConnectionOptions>().PostConfigure<ClientSecurity>(
             (connections, security) => connections.ConfigureConnection(security.Protect));
         return builder;
+    }
+
+    /// <summary>The seed of the silo on this machine that has the same <c>OrleansRaft:Instance</c>.</summary>
+    private static string LocalSeed(IClientBuilder builder)
+    {
+        string text = builder.Configuration["OrleansRaft:Instance"] ?? "0";
+        return int.TryParse(text, CultureInfo.InvariantCulture, out int instance) && instance is >= 0 and <= Instances.Max
+            ? $"127.0.0.1:{HostAddress.SeedPort + Instances.PortOffset(instance)}"
+            : throw new OrleansConfigurationException(
+                $"OrleansRaft:Instance is '{text}'; it must be a number from 0 to {Instances.Max}.");
     }
 }

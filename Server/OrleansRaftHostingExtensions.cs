@@ -9,7 +9,8 @@ namespace Orleans.Hosting;
 public static class OrleansRaftHostingExtensions
 {
     /// <summary>
-    /// Adds clustering, the key-value store, default grain storage, reminders, the grain directory and health checks.
+    /// Adds clustering, the key-value store, the grain storages <c>Default</c> and <c>PubSubStore</c>, reminders, the
+    /// grain directory and health checks.
     /// With no setting the silo runs alone and keeps its data in <c>./data</c>. For several hosts, list three of them
     /// in the setting <c>OrleansRaft:Seeds</c>. A provider that the application adds, before or after this call,
     /// takes the place of ours.

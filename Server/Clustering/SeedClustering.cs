@@ -13,7 +13,7 @@ internal static class SeedClustering
     /// <summary>A second call does nothing.</summary>
     public static void AddSeedClustering(this IServiceCollection services)
     {
-        if (services.Has<SeedGroup>()) return;
+        if (services.Has<SeedGroup>() || services.Has<WithoutSeeds>()) return;
         services.KeepSiloName(_ => true);
         services.AddSingleton(provider =>
             new SeedList(provider.GetOptions<OrleansRaftSiloOptions>(), Dns.GetHostName(), HostAddress.Resolve));

@@ -103,6 +103,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
     {
         if (endpoint is not null && LocalMachine.WhyNotFree(endpoint) is { } failure)
             throw OrleansRaftSiloOptions.Refuse(key, endpoint.Port,
-                $"a port on which this silo can listen at its address {endpoint.Address} ({failure.Message})");
+                $"a port on which this silo can listen at its address {endpoint.Address} ({failure.Message}). "
+                + "For a second copy of an application on this machine, set OrleansRaft:Instance to 1");
     }
 }

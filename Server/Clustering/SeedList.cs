@@ -32,8 +32,12 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
     public void Complete(EndpointOptions endpoints, IPAddress? earlier = null)
     {
         var choice = new AddressChoice(_machine, [.. _entries.Select(entry => entry.Addresses)], earlier);
-        endpoints.SiloPort = options.SiloPort ?? endpoints.SiloPort;
-        endpoints.GatewayPort = options.GatewayPort ?? endpoints.GatewayPort;
+        endpoints.SiloPort = options.OwnPort("SiloPort", options.SiloPort ?? endpoints.SiloPort);
+        endpoints.GatewayPort = options.OwnPort("GatewayPort", options.GatewayPort ?? endpoints.GatewayPort);
+        if (endpoints.SiloListeningEndpoint is { } silo)
+            endpoints.SiloListeningEndpoint = new(silo.Address, options.OwnPort("SiloPort", silo.Port));
+        if (endpoints.GatewayListeningEndpoint is { } gateway)
+            endpoints.GatewayListeningEndpoint = new(gateway.Address, options.OwnPort("GatewayPort", gateway.Port));
         if (endpoints.GatewayPort == endpoints.SiloPort)
             throw OrleansRaftSiloOptions.Refuse("GatewayPort", endpoints.GatewayPort, "a port other than SiloPort");
         if (options.Address is { } address)
@@ -78,7 +82,7 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         bool isShared = FindSharedName(name, advertised) is not null;
         HostAddress[] here = [.. _entries.Where(entry => isShared ? entry.Addresses.Contains(advertised)
             : IsHere(entry.Seed, entry.Addresses, advertised, listensOnAll)).Select(entry => entry.Seed)];
-        int port = isShared ? options.SeedPort ?? seeds[0].Port : ChoosePort(here);
+        int port = isShared ? options.OwnPort("SeedPort", options.SeedPort ?? seeds[0].Port) : ChoosePort(here);
         bool isTaken = port == endpoints.SiloPort || port == endpoints.GatewayPort;
         // A silo that is not listed stands by as a spare seed, if the port that nobody chose for it happens to be free.
         bool isOptional = seeds.Length > 0 && here.Length == 0 && options.SeedPort is null;
@@ -130,6 +134,12 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         if (listed.Length < here.Length)
             throw OrleansRaftSiloOptions.Refuse("Seeds", options.Seeds, "a list that names this silo once, but each of "
                 + $"{string.Join(", ", here.AsEnumerable())} has its address or host name");
+        if (options.Instance > 0)
+        {
+            int own = options.OwnPort("SeedPort", options.SeedPort ?? HostAddress.SeedPort);
+            // If the list names this machine with other ports only, it means other instances.
+            return listed.Length == 0 || listed.Contains(own) ? own : 0;
+        }
         int port = options.SeedPort ?? (listed is [int only] ? only : HostAddress.SeedPort);
         return port == 0 || listed.Length == 0 || listed.Contains(port)
             ? port

@@ -31,7 +31,7 @@ internal static class OptionServices
         services.TryAddSingleton(provider =>
         {
             OrleansRaftSiloOptions options = provider.GetOptions<OrleansRaftSiloOptions>();
-            return new SiloFolder(options.DataDirectory, isKept: options.StoresData);
+            return new SiloFolder(options.DataDirectory, options.StoresData, options.Instance);
         });
         services.Complete<SiloOptions>((silo, provider) =>
         {

@@ -34,6 +34,11 @@ public sealed class OrleansRaftSiloOptions
     /// directory holds a store. Default: Orleans' <c>SiloName</c> if that is set, or else the host name.</summary>
     public string? Name { get; set; }
 
+    /// <summary>Keeps copies of an application on one machine apart, 0 to 99. Instance N adds 10 times N to each of its
+    /// three ports and <c>-N</c> to its name, and uses the folder <c>instance-N</c> of <see cref="DataDirectory"/>.
+    /// Default: 0, which changes nothing.</summary>
+    public int Instance { get; set; }
+
     /// <summary>The IP address or host name at which the silo listens and others reach it. Default: 127.0.0.1 without
     /// seeds, or else this machine's address in the seeds' network.</summary>
     public string? Address { get; set; }
@@ -113,6 +118,7 @@ public sealed class OrleansRaftSiloOptions
         Check(nameof(Name), Name, Name is null || IsName(Name), NameRule);
         Check(nameof(Address), Address, Address is null || IsHost(Address),
             "one IP address or host name, without a port");
+        CheckRange(nameof(Instance), Instance, 0, Instances.Max);
         CheckRange(nameof(SiloPort), SiloPort, 1, IPEndPoint.MaxPort);
         CheckRange(nameof(GatewayPort), GatewayPort, 0, IPEndPoint.MaxPort);
         CheckRange(nameof(SeedPort), SeedPort, Seeds is null ? 1 : 0, IPEndPoint.MaxPort);
@@ -134,6 +140,15 @@ public sealed class OrleansRaftSiloOptions
         {
             if (!isValid) problems.Add(Describe(key, value, rule));
         }
+    }
+
+    /// <summary>This instance's port, given the port of instance 0. Zero stands for no port, and stays.</summary>
+    internal int OwnPort(string key, int port)
+    {
+        int offset = port == 0 ? 0 : Instances.PortOffset(Instance);
+        return port + offset <= IPEndPoint.MaxPort
+            ? port + offset
+            : throw Refuse(key, port, $"at most {IPEndPoint.MaxPort - offset}, because Instance adds {offset} to it");
     }
 
     /// <summary>Applies the settings about silos that come and go.</summary>

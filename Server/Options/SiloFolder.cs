@@ -27,15 +27,18 @@ internal sealed class SiloFolder
         [$"/{FileName}", $"/{OldFileName}", "/silo.*.tmp", "/store/", "/seed*/*~*/", "/seed*/founders*"];
 
     private readonly string _path;
+    private readonly string _suffix;
     private readonly bool _isKept;
     private string _fileName;
     private SiloMemory? _memory;
 
     /// <exception cref="InvalidDataException">The file is damaged, or a newer program wrote it.</exception>
     /// <param name="isKept">If false, the silo stores no data, and the directory is neither read nor written.</param>
-    public SiloFolder(string path, bool isKept = true)
+    /// <param name="instance">See <see cref="OrleansRaftSiloOptions.Instance"/>.</param>
+    public SiloFolder(string path, bool isKept = true, int instance = 0)
     {
-        _path = Path.GetFullPath(path);
+        _suffix = instance == 0 ? "" : $"-{instance}";
+        _path = Path.GetFullPath(instance == 0 ? path : Path.Combine(path, $"instance{_suffix}"));
         _isKept = isKept;
         _fileName = !File.Exists(Path.Combine(_path, FileName)) && File.Exists(Path.Combine(_path, OldFileName))
             ? OldFileName
@@ -67,12 +70,13 @@ internal sealed class SiloFolder
     /// <param name="configured">Null if the application has set no name.</param>
     public string ChooseName(string? configured)
     {
+        if (configured is not null) configured += _suffix;
         if (configured is not null && _memory is { HasStore: true } && configured != _memory.Name)
             throw OrleansRaftSiloOptions.Refuse("Name", configured,
                 $"'{_memory.Name}', the silo whose data is in {_path}");
         // Several silos without data may run on one host, and none has to wait until an earlier one is declared dead.
         return configured ?? _memory?.Name
-            ?? Dns.GetHostName() + (_isKept ? "" : $"-{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
+            ?? Dns.GetHostName() + (_isKept ? _suffix : $"-{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
     }
 
     /// <summary>Saves the silo's name and an optional change to the other fields. Durable on return.</summary>

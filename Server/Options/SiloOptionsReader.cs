@@ -16,6 +16,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Seeds = Text(nameof(options.Seeds));
         options.DataDirectory = Text(nameof(options.DataDirectory)) ?? options.DataDirectory;
         options.Name = Text(nameof(options.Name));
+        options.Instance = Number(nameof(options.Instance)) ?? 0;
         options.Address = Text(nameof(options.Address));
         options.SiloPort = Number(nameof(options.SiloPort));
         options.GatewayPort = Number(nameof(options.GatewayPort));
@@ -33,10 +34,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.RefuseEmptyDisk = Flag(nameof(options.RefuseEmptyDisk));
         options.StopWithin = Number(nameof(options.StopWithin));
         keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
-        // Refuse unknown keys. If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.
-        options.ReadProblems.AddRange(section.GetChildren()
-            .Where(setting => !keys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))
-            .Select(setting => $"{setting.Path} is not a setting; the settings are {string.Join(", ", keys)}."));
+        options.ReadProblems.AddRange(DescribeUnknownKeys(section, keys));
 
         string? Text(string key)
         {
@@ -65,4 +63,9 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Validate() is { Count: > 0 } problems
             ? ValidateOptionsResult.Fail(string.Join(" ", problems))
             : ValidateOptionsResult.Success;
+
+    /// <summary>If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.</summary>
+    private static IEnumerable<string> DescribeUnknownKeys(IConfigurationSection section, List<string> keys) =>
+        section.GetChildren().Where(setting => !keys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))
+            .Select(setting => $"{setting.Path} is not a setting; the settings are {string.Join(", ", keys)}.");
 }

@@ -17,6 +17,7 @@ namespace Orleans.Hosting;
 public static class OrleansRaftProviderExtensions
 {
     private const string DefaultStorage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+    private const string PubSubStorage = ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME;
 
     /// <summary>
     /// Uses the store for every <c>[PersistentState]</c> that does not name a storage provider. A write returns when a
@@ -124,12 +125,13 @@ public static class OrleansRaftProviderExtensions
         return builder;
     }
 
-    /// <summary>Adds the default grain storage, reminders and directory, each only if the silo has none yet. One that
-    /// is added later replaces ours, because the last registration of a service counts.</summary>
+    /// <summary>Adds the default grain storage, the streams' storage, reminders and the directory, each only if the silo
+    /// has none yet. One that is added later replaces ours, because the last registration of a service counts.</summary>
     internal static ISiloBuilder AddMissingProviders(this ISiloBuilder builder)
     {
         IServiceCollection services = ProviderServices.RequireStore(builder);
         if (!services.Has<IGrainStorage>(DefaultStorage)) builder.AddOrleansRaftGrainStorageAsDefault();
+        if (!services.Has<IGrainStorage>(PubSubStorage)) builder.AddOrleansRaftGrainStorage(PubSubStorage);
         if (!services.Has<IReminderTable>()) builder.UseOrleansRaftReminders();
         if (!services.Has<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY))
             builder.AddOrleansRaftGrainDirectoryAsDefault();

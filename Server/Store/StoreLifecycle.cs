@@ -67,6 +67,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         await formation.RememberFormedAsync();
         await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);
         await nodes.Serving;
+        foreach (IStartCheck check in services.GetServices<IStartCheck>()) await check.RunAsync(cancellationToken);
     }
 
     /// <summary>

@@ -23,6 +23,7 @@ public class ReferenceTableTests
             "Microsoft.Orleans.Transactions"],
         ["Silo"] = ["Server", "Grains", "Storage", "Storage.PostgreSql", "CommandLine", "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
+        ["Testing.Library"] = ["Server", "Client.Library", "Microsoft.Orleans.TestingHost"],
         ["Client"] = ["Client.Library", "Shell", "CommandLine"],
         ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Seeds", "Extensions", "Microsoft.Orleans.Client",
             "Microsoft.Orleans.Clustering.AdoNet", "Npgsql"],

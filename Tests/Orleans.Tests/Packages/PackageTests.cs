@@ -14,9 +14,9 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     private readonly int _seedPort = FreePort();
 
     [Fact]
-    public void Only_the_four_packages_and_their_dependencies_are_packed()
+    public void Only_the_documented_packages_and_their_dependencies_are_packed()
     {
-        string[] products = ["Server", "Client", "Embedded", "Tool"];
+        string[] products = ["Server", "Client", "Embedded", "Testing", "Tool"];
         IEnumerable<string> needed = products.SelectMany(name => WithDependencies($"Orleans.Raft.{name}")).Distinct();
         Assert.Equal(needed.Select(FileOf).Order(), PackageFiles().Order());
     }

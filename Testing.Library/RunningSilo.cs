@@ -1,0 +1,25 @@
+using System.Collections.Concurrent;
+
+namespace Orleans.Raft.TestingHost;
+
+/// <summary>Marks a test silo's directory as in use, until the silo's services are disposed of.</summary>
+internal sealed class RunningSilo : IDisposable
+{
+    private static readonly ConcurrentDictionary<string, RunningSilo> s_running = [];
+
+    private readonly string _root;
+
+    public RunningSilo(string root, string name)
+    {
+        _root = root;
+        DataDirectory = Path.Combine(root, name);
+        s_running[DataDirectory] = this;
+    }
+
+    public string DataDirectory { get; }
+
+    /// <summary>Whether a silo of the same cluster has run before and does not run now.</summary>
+    public bool IsAnotherDown => !Directory.EnumerateDirectories(_root).All(s_running.ContainsKey);
+
+    public void Dispose() => s_running.TryRemove(KeyValuePair.Create(DataDirectory, this));
+}
