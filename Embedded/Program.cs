@@ -6,7 +6,6 @@ using Orleans.Raft.Shell;
 
 const int BadStart = 2;
 
-using StartProfile? profile = StartProfile.Begin("embedded");
 var arguments = new EmbeddedArguments();
 arguments.Root.SetAction(async (parsed, cancellation) =>
 {
@@ -30,7 +29,6 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     }
     await using (cluster)
     {
-        profile?.Keep();
         await WarnOfNodesAsync(cluster, cancellation);
         if (!options.FlushToDisk)
             await Console.Error.WriteLineAsync("Warning: --no-fsync acknowledges writes before they are on the disk; "
