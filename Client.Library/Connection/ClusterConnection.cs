@@ -30,7 +30,7 @@ internal sealed class ClusterConnection : IStoreConnection
         _attemptTimeout = options.Value.AttemptTimeout;
         _logger = logger;
         _calls = new GatewayCalls(cluster, _keys, _attemptTimeout, logger);
-        _planner = new WitnessPlanner(_keys, _calls, TimeProvider.System);
+        _planner = new WitnessPlanner(_keys, _calls, options.Value, TimeProvider.System);
         _bundler = new Bundler(_calls.SendAsync, TaskScheduler.Default, _planner.Plan);
     }
 

@@ -14,6 +14,12 @@ public sealed class OrleansRaftClientOptions
     /// <summary>How long to wait for the cluster's status from one gateway. Default 2 s.</summary>
     public TimeSpan StatusTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>
+    /// Whether linearizable reads that go to several silos at once may be confirmed by those silos' replies. With
+    /// false, each leader asks its followers instead, which costs more messages. Both are linearizable. Default true.
+    /// </summary>
+    public bool WitnessedReads { get; set; } = true;
+
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()
     {

@@ -7,7 +7,8 @@ namespace Orleans.Raft.Client;
 /// Decides whether bundles of linearizable reads that leave together can be each other's witnesses. Only silos that get
 /// a bundle anyway are asked, so witnesses cost no message. A wrong plan costs time, but never safety. Thread-safe.
 /// </summary>
-internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, TimeProvider time)
+internal sealed class WitnessPlanner(
+    GatewayKeys keys, IWitnessCalls calls, OrleansRaftClientOptions options, TimeProvider time)
 {
     /// <summary>
     /// After witnesses have failed to confirm a read, the client sends this many sets of bundles without them. A
@@ -15,7 +16,8 @@ internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, Time
     /// </summary>
     public const int PausedDepartures = 16;
 
-    private int _paused;
+    private readonly Lock _lock = new();
+    private readonly StragglerPause _pause = new(PausedDepartures, PausedDepartures);
     private volatile Lazy<Dictionary<GroupId, string[]>> _voters = new([]);
 
     /// <summary>Learns which silos hold the voters of each group.</summary>
@@ -26,14 +28,20 @@ internal sealed class WitnessPlanner(GatewayKeys keys, IWitnessCalls calls, Time
     /// <summary>Returns a sender for these bundles; null if they should be sent without witnesses.</summary>
     public WitnessedReads? Plan(IReadOnlyList<IReadOnlyList<WaitingBatch>> bundles)
     {
-        if (bundles.Count < 2) return null;
-        if (Volatile.Read(ref _paused) > 0 && Interlocked.Decrement(ref _paused) >= 0) return null;
+        if (!options.WitnessedReads || bundles.Count < 2) return null;
+        lock (_lock)
+        {
+            if (_pause.SkipDeparture()) return null;
+        }
         return ChooseWitnesses(bundles) is { } askedAbout
             ? new WitnessedReads(calls, askedAbout, bundles.Count, Pause, time)
             : null;
     }
 
-    private void Pause() => Volatile.Write(ref _paused, PausedDepartures);
+    private void Pause()
+    {
+        lock (_lock) _pause.NoteLate();
+    }
 
     /// <returns>
     /// For each grain key of the bundles, the groups that its silo should testify for. Null if the bundles do not reach

@@ -21,10 +21,6 @@ namespace Orleans.Raft.Client;
 internal sealed class WitnessedReads(
     IWitnessCalls calls, Dictionary<int, List<uint>> askedAbout, int bundles, Action noteUnconfirmed, TimeProvider time)
 {
-    /// <summary>Answers wait for their witnesses twice as long as they took themselves, within these bounds.</summary>
-    private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
-    private static readonly TimeSpan MostPatience = TimeSpan.FromMilliseconds(50);
-
     private readonly long _began = time.GetTimestamp();
     private readonly Lock _lock = new();
 
@@ -78,7 +74,7 @@ internal sealed class WitnessedReads(
     private async Task DeliverConfirmedAsync(List<Answered> waiting)
     {
         TimeSpan took = time.GetElapsedTime(_began);
-        TimeSpan limit = took + new TimeSpan(Math.Clamp(2 * took.Ticks, LeastPatience.Ticks, MostPatience.Ticks));
+        TimeSpan limit = took + StragglerWait.After(took);
         while (true)
         {
             List<Answered> confirmed;
@@ -92,10 +88,7 @@ internal sealed class WitnessedReads(
             waiting.RemoveAll(static one => one.Batch.Task.IsCompleted);
             TimeSpan left = limit - time.GetElapsedTime(_began);
             if (waiting.Count == 0 || nextReply is null || (left <= TimeSpan.Zero && !nextReply.IsCompleted)) return;
-            // Timers count whole milliseconds, so a shorter wait would end at once.
-            left = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(left.TotalMilliseconds)));
-            await nextReply.WaitAsync(left, time).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await StragglerWait.WaitAsync(nextReply, left, time);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -14,13 +13,6 @@ internal sealed class BundleServer(
     Func<GroupId, GroupRequest, Task<GroupReply>> execute, Func<NodeName, bool> isHere, TimeSpan limit,
     TimeProvider time)
 {
-    /// <summary>
-    /// Once the first group has replied, a bundle waits for the others for twice as long as that reply took, clamped to
-    /// these bounds.
-    /// </summary>
-    internal static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(4);
-    private static readonly TimeSpan MostPatience = TimeSpan.FromMilliseconds(50);
-
     /// <summary>
     /// Once a reply has reached this size, no more answers are added. The client fetches the rest separately.
     /// </summary>
@@ -81,9 +73,10 @@ internal sealed class BundleServer(
         for (int i = 0; i < replies.Length; i++)
             replies[i] = execute(new GroupId(groups[i]), request with { Batch = batches[i] });
 
-        await WaitAsync(Task.WhenAny(replies), TimeLeft(began));
-        long patience = Math.Clamp(2 * time.GetElapsedTime(began).Ticks, LeastPatience.Ticks, MostPatience.Ticks);
-        await WaitAsync(Task.WhenAll((Task[])replies), new TimeSpan(Math.Min(patience, TimeLeft(began).Ticks)));
+        // The exception of a failed batch is thrown when the client fetches its reply.
+        await StragglerWait.WaitAsync(Task.WhenAny(replies), TimeLeft(began), time);
+        long patience = Math.Min(StragglerWait.After(time.GetElapsedTime(began)).Ticks, TimeLeft(began).Ticks);
+        await StragglerWait.WaitAsync(Task.WhenAll((Task[])replies), new TimeSpan(patience), time);
 
         byte[]?[] answers = new byte[replies.Length][];
         for (int i = 0, bytes = 0; i < replies.Length && bytes < FullReplyBytes; i++)
@@ -109,10 +102,6 @@ internal sealed class BundleServer(
     /// <summary>The rest of the bundle's time limit, but no more than any client waits.</summary>
     private TimeSpan TimeLeft(long began) =>
         new(Math.Clamp((limit - time.GetElapsedTime(began)).Ticks, 0, TicketLifetime.Ticks));
-
-    /// <summary>Never throws. The exception of a failed batch is thrown when the client fetches its reply.</summary>
-    private ConfiguredTaskAwaitable WaitAsync(Task replies, TimeSpan atMost) => replies.WaitAsync(atMost, time)
-        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     private byte[]? AnswersOf(Task<GroupReply> reply) => reply.IsCompletedSuccessfully
         && reply.Result is { Status: GroupReplyStatus.Answered, LeaderHint: { } leader } && isHere(leader)

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// that gets an answer from one group often calls another group next. A lane that sent its next batch immediately would
 /// miss many of those calls, and the overhead of a remote call far exceeds the cost of its payload. So after a reply,
 /// a lane waits until the lanes that sent at the same time have their replies too. The first lane to be answered sets
-/// the limit, from its own round-trip time (<see cref="WaitMillisecondsAfter"/>). A lane that misses this limit is left
+/// the limit, from its own round-trip time (<see cref="WaitAfter"/>). A lane that misses this limit is left
 /// out for a while, longer each time, so that a slow group does not slow down the rest.
 /// </summary>
 /// <remarks>Only a busy client does this. With few callers, waiting would cost time and save nothing.</remarks>
@@ -13,12 +13,6 @@ internal sealed class Convoy : IDisposable
 {
     /// <summary>The minimum number of pending calls at which the client synchronizes its lanes.</summary>
     public const int LeastCalls = 32;
-
-    /// <summary>
-    /// The longest time that a lane waits for the others. Without it, a slow lane that is answered first would make
-    /// fast lanes wait for a large part of its round trip.
-    /// </summary>
-    public const int LongestWaitMilliseconds = 50;
 
     /// <summary>
     /// The maximum number of batches that a late lane sends alone. The number starts at one and doubles each time the
@@ -34,7 +28,7 @@ internal sealed class Convoy : IDisposable
     // waiting belongs to the next round (_awayLater). Guarded by the lock.
     private Dictionary<object, long> _away = [];
     private Dictionary<object, long> _awayLater = [];
-    private readonly Dictionary<object, Lateness> _late = [];
+    private readonly Dictionary<object, StragglerPause> _late = [];
     private TaskCompletionSource? _waiting;
     private bool _disposed;
 
@@ -53,9 +47,8 @@ internal sealed class Convoy : IDisposable
     {
         lock (_lock)
         {
-            if (_late.GetValueOrDefault(lane) is { DeparturesLeft: > 0 } late)
-                _late[lane] = late with { DeparturesLeft = late.DeparturesLeft - 1 };
-            else (_waiting is null ? _away : _awayLater)[lane] = _time.GetTimestamp();
+            if (_late.GetValueOrDefault(lane)?.SkipDeparture() == true) return;
+            (_waiting is null ? _away : _awayLater)[lane] = _time.GetTimestamp();
         }
     }
 
@@ -90,8 +83,9 @@ internal sealed class Convoy : IDisposable
             if (_waiting is null) return;
             foreach (object lane in _away.Keys)
             {
-                int departures = Math.Clamp(2 * _late.GetValueOrDefault(lane).Departures, 1, MostDeparturesAlone);
-                _late[lane] = new Lateness(departures, departures);
+                if (!_late.TryGetValue(lane, out StragglerPause? pause))
+                    _late[lane] = pause = new StragglerPause(1, MostDeparturesAlone);
+                pause.NoteLate();
             }
             End();
         }
@@ -102,21 +96,14 @@ internal sealed class Convoy : IDisposable
     /// waiting saves messages. A longer round trip is due to distance or to large batches. Waiting then pays only for
     /// lanes that are answered at about the same time.
     /// </summary>
-    private static double WaitMillisecondsAfter(TimeSpan roundTrip)
-    {
-        const double SlackMilliseconds = 4, ShareOfLongTrip = 0.25;
-        double took = roundTrip.TotalMilliseconds;
-        double wait = Math.Min(2 * took, SlackMilliseconds + ShareOfLongTrip * took);
-        // Timers count whole milliseconds, so a shorter wait would end at once.
-        return Math.Clamp(Math.Ceiling(wait), 1, LongestWaitMilliseconds);
-    }
+    private static TimeSpan WaitAfter(TimeSpan roundTrip) =>
+        StragglerWait.After(roundTrip, TimeSpan.FromMilliseconds(1), StragglerWait.Least + (roundTrip / 4));
 
     /// <summary>Starts the wait for the other lanes. The caller holds the lock.</summary>
     private void StartWaiting(long departed)
     {
         _waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        double limit = WaitMillisecondsAfter(_time.GetElapsedTime(departed));
-        _timer.Change(TimeSpan.FromMilliseconds(limit), Timeout.InfiniteTimeSpan);
+        _timer.Change(WaitAfter(_time.GetElapsedTime(departed)), Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Releases the waiting lanes and starts the next convoy. The caller holds the lock.</summary>
@@ -127,8 +114,4 @@ internal sealed class Convoy : IDisposable
         _waiting?.SetResult();
         _waiting = null;
     }
-
-    /// <summary>The penalty of a lane that was late. It is cleared once the lane is on time again.</summary>
-    /// <param name="Departures">The full penalty: the number of batches to send outside the convoy.</param>
-    private readonly record struct Lateness(int Departures, int DeparturesLeft);
 }

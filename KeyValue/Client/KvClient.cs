@@ -39,7 +39,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         _random = new SplitMix64(seed);
         _finisher = new TransactionFinisher(this, time);
         Coordinator = new TransactionCoordinator(this, _finisher);
-        if (connection.IsRemote) (_writeConvoy, _readConvoy) = (new Convoy(time), new Convoy(time));
+        if (connection.IsRemote && options.Convoys) (_writeConvoy, _readConvoy) = (new Convoy(time), new Convoy(time));
         _sweeper = time.CreateTimer(static client => ((KvClient)client!).Sweep(), this, SweepPeriod, SweepPeriod);
     }
 

@@ -30,6 +30,12 @@ public sealed record KvClientOptions
     /// </summary>
     public int MaxQueuedOperations { get; init; } = 100_000;
 
+    /// <summary>
+    /// Whether a busy client outside the cluster holds back its batches briefly, so that those for different groups
+    /// share messages. False can be faster if one silo is much farther away than the others. Default true.
+    /// </summary>
+    public bool Convoys { get; init; } = true;
+
     /// <summary><see cref="Timeout"/>, but at most a century, so that computing a deadline cannot overflow.</summary>
     internal TimeSpan BoundedTimeout => new(Math.Min(Timeout.Ticks, 36_500 * TimeSpan.TicksPerDay));
 

@@ -77,7 +77,7 @@ public sealed class BundleTests
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
         Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
         Assert.False(bundle.IsCompleted);
-        _time.Advance(BundleServer.LeastPatience);
+        _time.Advance(StragglerWait.Least);
         BundleReplyMessage reply = await bundle;
         Assert.Equal([[1], null], reply.Answers);
 
@@ -91,9 +91,9 @@ public sealed class BundleTests
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
         Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
-        _time.Advance(BundleServer.LeastPatience);
+        _time.Advance(StragglerWait.Least);
         Task<GroupReply> late = _server.CollectAsync((await bundle).Ticket, 1);
-        _time.Advance(Limit - BundleServer.LeastPatience - TimeSpan.FromMilliseconds(1));
+        _time.Advance(Limit - StragglerWait.Least - TimeSpan.FromMilliseconds(1));
         Assert.False(late.IsCompleted);
         _time.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal(GroupReplyStatus.Unknown, (await late).Status);

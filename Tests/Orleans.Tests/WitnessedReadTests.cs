@@ -15,6 +15,7 @@ public sealed class WitnessedReadTests : IWitnessCalls
     private readonly DeterministicScheduler _scheduler = new();
     private readonly VirtualTime _time = new();
     private readonly GatewayKeys _keys = new();
+    private readonly OrleansRaftClientOptions _options = new();
     private readonly WitnessPlanner _planner;
     private readonly List<(int Key, uint[] Groups, TaskCompletionSource<WitnessReplyMessage?> Reply)> _calls = [];
     private readonly List<uint> _sentAlone = [];
@@ -23,7 +24,7 @@ public sealed class WitnessedReadTests : IWitnessCalls
 
     public WitnessedReadTests()
     {
-        _planner = new WitnessPlanner(_keys, this, _time);
+        _planner = new WitnessPlanner(_keys, this, _options, _time);
         for (int key = 0; key < 5; key++)
             _keys.Learn(GroupOf(key), key, SiloOf(key), SiloOf(key), takesBundles: true, isWitness: true);
         Place("abc", "abc", "abc");
@@ -55,6 +56,15 @@ public sealed class WitnessedReadTests : IWitnessCalls
         _keys.Learn(GroupOf(1), 1, SiloOf(1), SiloOf(1), takesBundles: true);
         Send(Read(0), Read(1));
         Assert.Equal([1u, 1u, 2u], _sentPlainly);
+    }
+
+    [Fact]
+    public void Reads_are_sent_as_usual_if_witnessed_reads_are_switched_off()
+    {
+        _options.WitnessedReads = false;
+        Send(Read(0), Read(1), Read(2));
+        Assert.Empty(_calls);
+        Assert.Equal([1u, 2u, 3u], _sentPlainly);
     }
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class ConvoyTests
     [InlineData(1.2, 3)]
     [InlineData(8, 6)]
     [InlineData(60, 19)]
-    [InlineData(300, Convoy.LongestWaitMilliseconds)]
+    [InlineData(300, 50)]
     public void A_lane_waits_for_twice_a_short_round_trip_and_for_a_part_of_a_long_one(double away, double wait)
     {
         Depart("a", "b");
@@ -130,7 +130,7 @@ public sealed class ConvoyTests
         }))];
         for (int step = 0; step < 100_000 && lanes.Any(lane => !lane.IsCompleted); step++) time.Advance(Milliseconds(1));
         Assert.Equal(6 * 200, trips);
-        Assert.InRange(longest, Milliseconds(5), Milliseconds(Convoy.LongestWaitMilliseconds + 1));
+        Assert.InRange(longest, Milliseconds(5), StragglerWait.Most + Milliseconds(1));
     }
 
     [Fact]
@@ -199,6 +199,17 @@ public sealed class ConvoyTests
         client.Answer("z", other);
         client.Cluster.RunUntil(() => client.Away.SequenceEqual(["A"]), Milliseconds(1), "the next batch has left");
         client.Answer("A", next);
+    }
+
+    [Theory]
+    [InlineData(Call.Put)]
+    [InlineData(Call.Get)]
+    public void No_lane_waits_if_convoys_are_switched_off(Call call)
+    {
+        var client = new Held(isRemote: true, convoys: false);
+        client.Send(call, "z", Convoy.LeastCalls);
+        client.AnswerAndSend(call, "A", client.Send(call, "A", Convoy.LeastCalls), Convoy.LeastCalls);
+        Assert.Equal(["z", "A"], client.Away);
     }
 
     [Theory]
@@ -288,10 +299,10 @@ public sealed class ConvoyTests
         private readonly KvClient _client;
         private bool _holds;
 
-        public Held(bool isRemote, int valueBytes = 1)
+        public Held(bool isRemote, int valueBytes = 1, bool convoys = true)
         {
             IsRemote = isRemote;
-            _client = new KvClient(this, Cluster.Time, Cluster.Scheduler, new KvClientOptions(), seed: 1);
+            _client = new KvClient(this, Cluster.Time, Cluster.Scheduler, new() { Convoys = convoys }, seed: 1);
             foreach (string key in new[] { "A", "z" })
             {
                 _keys[Cluster.Run(() => Cluster.GetRoutesAsync().AsTask())!.Ranges.Find(Bytes.Of(key)).Group] = key;
