@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -10,11 +11,13 @@ internal static class ChildRuntime
 
     /// <summary>
     /// The programs run for only seconds. Recompiling their hot code costs more than it saves. They also do not need
-    /// the 256 MiB that <c>./test</c> lets a process allocate between collections.
+    /// the 256 MiB that <c>./test</c> lets a process allocate between collections. A thorough run changes nothing,
+    /// so that it tests the programs with the settings that are shipped.
     /// </summary>
     [ModuleInitializer]
     internal static void Configure()
     {
+        if (Effort.IsThorough) return;
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCounting", "0");
         Environment.SetEnvironmentVariable("DOTNET_GCgen0size", null);
     }
