@@ -21,9 +21,8 @@ public static class OrleansRaftClientBuilderExtensions
         Action<OrleansRaftClientOptions>? configure = null)
     {
         IServiceCollection services = builder.Services;
-        services.AddOptions<OrleansRaftClientOptions>().Configure(options => configure?.Invoke(options))
-            .Validate(options => options.Validate().Count == 0,
-                "The options of AddOrleansRaftClient are invalid; OrleansRaftClientOptions.Validate says how.");
+        services.AddOptions<OrleansRaftClientOptions>().Configure(options => configure?.Invoke(options));
+        services.AddSingleton<IValidateOptions<OrleansRaftClientOptions>, ClientOptionsValidator>();
         // A gateway that came back is used again after at most two refreshes.
         services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
         services.AddSingleton<ClusterConnection>();

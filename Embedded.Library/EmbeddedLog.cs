@@ -11,7 +11,7 @@ internal static partial class EmbeddedLog
     [LoggerMessage(74, LogLevel.Warning, "{Problem}")]
     public static partial void Lost(ILogger logger, string problem);
 
-    [LoggerMessage(73, LogLevel.Information, "It is not known which nodes were removed: {Why}")]
+    [LoggerMessage(73, LogLevel.Information, "Could not check for removed nodes: {Why}")]
     public static partial void NotChecked(ILogger logger, string why);
 
     [LoggerMessage(75, LogLevel.Error, "The store did not grow to {Nodes} nodes, and serves without the new ones: {Why}")]

@@ -50,6 +50,6 @@ static async Task WarnOfNodesAsync(EmbeddedCluster cluster, CancellationToken ca
     if (nodes >= FormationPlan.ReplicationFactor) return;
     IEnumerable<string> free = (await cluster.FindFreeNamesAsync(FormationPlan.ReplicationFactor - nodes))
         .Select(name => $"'node add {name}'");
-    await Console.Error.WriteLineAsync($"Warning: with {nodes} node(s) each group has {nodes} replica(s): say "
+    await Console.Error.WriteLineAsync($"Warning: with {nodes} node(s) each group has {nodes} replica(s): run "
         + $"{string.Join(" and ", free)} to survive the loss of one.");
 }

@@ -16,8 +16,8 @@ internal sealed record LostNode(NodeName Name, string Cause, string Folder, bool
     {
         string makeRoom = HasRemains ? $"move away what is in {Folder}, and " : "";
         return isMember
-            ? $"{Name} does not run: {Cause} After you fix that, say 'start {Name}'. If its data is lost, say "
-                + $"'node replace {Name}', then {makeRoom}say 'node add {Name}'."
-            : $"{Name} does not run: {Cause} The cluster no longer needs its data: {makeRoom}say 'node add {Name}'.";
+            ? $"{Name} does not run: {Cause} After you fix that, run 'start {Name}'. If its data is lost, run "
+                + $"'node replace {Name}', then {makeRoom}run 'node add {Name}'."
+            : $"{Name} does not run: {Cause} The cluster no longer needs its data: {makeRoom}run 'node add {Name}'.";
     }
 }

@@ -38,8 +38,8 @@ internal sealed record StoreRoster(
 
     /// <summary>Says which nodes are lost and why.</summary>
     private Exception Refusal(LostNode[] lost) => Refusal(lost,
-        $"The store in {Root} cannot start: {Members.Count - lost.Length} of its {Members.Count} nodes can be used, and it "
-        + $"takes {Majority}. Its data was not changed. {Causes(lost)} Fix that or restore the missing data, and start "
+        $"The store in {Root} cannot start: {Members.Count - lost.Length} of its {Members.Count} nodes can be used, but it "
+        + $"needs {Majority}. Its data was not changed. {Causes(lost)} Fix that or restore the missing data, and start "
         + "again. If it is lost for good, start with --without-majority (StartsWithoutMajority) "
         + "and run 'recover all' to go on with what is left; "
         + "to begin with an empty store, choose another data directory.");

@@ -64,8 +64,8 @@ internal sealed class NodePlaces(SiloAddresses silos, ILocalSiloDetails self, IO
     public string Describe(NodeName node) => (_areSlots, HolderOf(node)) switch
     {
         (false, _) => $"Silo {node} is not up. The silos that are up: {silos.Describe()}.",
-        (true, { } holder) => $"{node} was on silo {holder.Silo} last. The silos that are up: {silos.Describe()}.",
-        (true, null) => $"{node} is on no silo yet. The silos that are up: {silos.Describe()}.",
+        (true, { } holder) => $"{node} last ran on silo {holder.Silo}. The silos that are up: {silos.Describe()}.",
+        (true, null) => $"{node} has no silo yet. The silos that are up: {silos.Describe()}.",
     };
 
     private SlotHolder? HolderOf(NodeName node) => _table.Find(node.Value)?.Holder;

@@ -274,7 +274,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         GroupReplyStatus.NotLeader => "no leader found yet",
         GroupReplyStatus.Busy => reply.Reason ?? "the group is busy",
         GroupReplyStatus.Unknown => "no answer",
-        GroupReplyStatus.Unavailable => reply.Reason ?? "the replica asked is not up",
+        GroupReplyStatus.Unavailable => reply.Reason ?? "the replica that got the request is not running",
         _ => reply.Status.ToString(),
     };
 

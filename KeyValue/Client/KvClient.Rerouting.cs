@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Calls that a group did not take, because their keys are locked or belong to another group.</content>
 public sealed partial class KvClient
 {
-    private const string RangeMoved = "the group asked does not own the keys any more";
+    private const string RangeMoved = "the keys have moved to another group";
     internal const string KeysLocked = "a transaction has locked the keys";
 
     /// <summary>

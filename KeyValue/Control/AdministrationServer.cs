@@ -36,7 +36,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     private AdministrationAnswer Split(SplitRequest request)
     {
         ReadOnlySpan<byte> key = request.Key.Span;
-        if (key.IsEmpty) return Refused("The key is empty: no group can end there.");
+        if (key.IsEmpty) return Refused("The key is empty; give one of at least one byte.");
         if (registry.Find(key) is not { } group) return UnderWay("no group that owns the key is known yet");
         GroupId id = group.Descriptor.Group;
         if (group.Descriptor.Start.AsSpan().SequenceEqual(key))
@@ -202,7 +202,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
             int places = members.Count(r => staying.Contains(r.Node))
                 + targets.Count(node => !members.Any(r => r.Node == node));
             if (places >= needed) continue;
-            return Refused($"{group.Descriptor.Group} has nowhere to go from {name}: the remaining live nodes can "
+            return Refused($"{group.Descriptor.Group} cannot be moved off {name}: the remaining live nodes can "
                 + $"hold {places} of its {needed} replicas. Add a node first.");
         }
         return null;

@@ -98,13 +98,13 @@ internal sealed partial class ClusterController
         string what = step.Action switch
         {
             MergeAction.Wait => "waits",
-            MergeAction.OrderFreeze => $"{merge.Source} freezes and sends what it has",
+            MergeAction.OrderFreeze => $"{merge.Source} stops serving and sends its data",
             MergeAction.GiveUp => "give it up",
-            MergeAction.OrderAbandon => $"{merge.Target} is to say that it does not take {merge.Source}",
+            MergeAction.OrderAbandon => $"{merge.Target} is asked to abandon its merge with {merge.Source}",
             MergeAction.NoteAbandoned => $"{merge.Target} does not take {merge.Source}",
-            MergeAction.OrderThaw => $"{merge.Source} is to go on",
+            MergeAction.OrderThaw => $"{merge.Source} is told to serve its keys again",
             MergeAction.NoteTaken => $"{merge.Source} is no more",
-            _ => "both go on as before",
+            _ => "both groups continue without the merge",
         };
         return $"{merge.Source}: merge into {merge.Target}: {what}, because {step.Text}";
     }

@@ -136,7 +136,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (admission.ReplacesDisk(joining, node.Now))
         {
             registry.SetNode(registry.Nodes[joining.Name].Row with { Intent = NodeIntent.Removed }, node.Now);
-            Note($"{joining.Name}: give up its disk, because it has come back with an empty one", round: []);
+            Note($"{joining.Name}: refill it, because it has come back with an empty disk", round: []);
         }
         if (admission.RefusalOf(joining, node.Now) is { } refusal)
         {

@@ -33,7 +33,7 @@ internal static partial class ControlLog
         + "and deletes its replicas. Stop it; to use it again, start it with an empty data directory")]
     public static partial void Dismissed(ILogger logger, NodeName node, NodeName told);
 
-    [LoggerMessage(99, LogLevel.Error, "{Node}: work for the controller ended early: {Reason}")]
+    [LoggerMessage(99, LogLevel.Error, "{Node}: a background task of the controller failed: {Reason}")]
     public static partial void WorkFailed(ILogger logger, Exception failure, NodeName node, string reason);
 
     [LoggerMessage(96, LogLevel.Error, "{Node}: the cluster's nodes could not be recorded: {Reason}")]

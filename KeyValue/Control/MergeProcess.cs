@@ -81,7 +81,7 @@ internal static class MergeProcess
     }
 
     private static MergeStep NextAbandoning(PlannedMerge merge, in MergeView view) => view.TargetLeader is null
-        ? Wait($"{merge.Target} has no leader, and only it can say that it did not take {merge.Source}, which waits")
+        ? Wait($"{merge.Target} has no leader to abandon the merge, so {merge.Source} stays frozen")
         : new MergeStep(MergeAction.OrderAbandon, merge.Problem);
 
     private static MergeStep NextAbandoned(PlannedMerge merge, in MergeView view)

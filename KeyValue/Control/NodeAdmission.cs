@@ -33,7 +33,7 @@ internal sealed class NodeAdmission(MetaRegistry registry, bool refills, FaultPo
                 ? $"{name} has an empty data directory, but {WhyDiskIsKept(name, now) ?? "its old one still counts"}."
                 : $"{name} has an empty or foreign data directory (store {store}); the cluster knows it with store "
                     + $"{known.Row.Store}. It must not vote without its earlier data. Put its data directory back, "
-                    + $"or, if that is lost, say 'node replace {name}' and start it again.";
+                    + $"or, if that is lost, run 'node replace {name}' and start it again.";
         }
         if (!registry.CoversAllKeys())
             return "a group that was just split off has not reported yet, and may have a replica there.";
@@ -50,7 +50,7 @@ internal sealed class NodeAdmission(MetaRegistry registry, bool refills, FaultPo
         if (registry.Reports(name, now)) return "a node of that name was up with its data a moment ago";
         if (registry.IsListening(now) || !registry.CoversAllKeys()) return "not all nodes and groups have reported yet";
         return registry.FindWithoutMajority(name, now) is { } group
-            ? $"{group.Group} has no majority without its earlier data. Put that back, start the other nodes of "
+            ? $"{group.Group} has no majority without this node's data. Restore it, start the other nodes of "
                 + $"{group.Group}, or see 'help recover'"
             : null;
     }

@@ -210,7 +210,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             _peers.SpeakWithNone();
             _refusal = $"{self} has an older copy of its data directory: {answer.From} knows that more was written to "
                 + "it. It must not vote or answer requests with data missing. Put the latest data directory back; if "
-                + $"that is lost, say 'node replace {self}' to the cluster and start it again with an empty one when "
+                + $"that is lost, run 'node replace {self}', and start this node again with an empty one when "
                 + "that is done.";
         }
         _ = StopAsync(_refusal);

@@ -38,7 +38,7 @@ internal sealed class OwnershipCheck(INodeStorage storage, StoreNodeOptions opti
         catch (FencedException failure)
         {
             ConfirmingLog.Replaced(options.Logger, options.Name, failure.Message);
-            stopReplicas("its node's storage was opened elsewhere");
+            stopReplicas("another process has opened its node's storage");
             _replaced.TrySetResult();
         }
         // The check is repeated. The node's status shows how long the storage has not answered.

@@ -75,7 +75,8 @@ internal sealed class GroupRepair(PlacementRound round)
         else if (leaving is null && voters.Length >= round.Options.ReplicaCount)
         {
             round.Take(new RemoveReplicaDecision(
-                group.Group, version, learner.Id, $"{voters.Length} replicas vote, and none of them is to go"));
+                group.Group, version, learner.Id,
+                $"the learner is not needed: the group has {voters.Length} voters and none is leaving"));
         }
         else if (PlacementRound.IsCaughtUp(group, learner) && round.IsAlive(group, learner))
         {
@@ -106,7 +107,7 @@ internal sealed class GroupRepair(PlacementRound round)
             RoundNode? heir = Heir(group, leader.Node);
             if (heir is not null)
             {
-                round.Transfer(group, heir, $"its leader on {leader.Node} is about to go");
+                round.Transfer(group, heir, $"its leader on {leader.Node} is being removed");
                 return;
             }
         }
@@ -172,7 +173,7 @@ internal sealed class GroupRepair(PlacementRound round)
         if (voters.Length <= 2) return;
         if (!round.HasMajority(group, [.. voters.Where(voter => voter != lost)])) return;
         round.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, lost.Id,
-            $"{lost.Node} is removed, and there is no other place"));
+            $"{lost.Node} is removed, and no other node can take its replica"));
     }
 
     private void RemoveSurplus(ModelGroup group, ReplicaPlacement[] voters)
@@ -188,11 +189,12 @@ internal sealed class GroupRepair(PlacementRound round)
         if (chosen is not { } surplus) return;
         if (surplus.Node == group.Leader && Heir(group, surplus.Node) is { } heir)
         {
-            round.Transfer(group, heir, $"its leader on {surplus.Node} is about to go");
+            round.Transfer(group, heir, $"its leader on {surplus.Node} is being removed");
             return;
         }
         round.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, surplus.Id,
-            $"it has {voters.Length} replicas instead of {round.Options.ReplicaCount}; that on {surplus.Node} goes"));
+            $"it has {voters.Length} replicas instead of {round.Options.ReplicaCount}, "
+            + $"so the one on {surplus.Node} is removed"));
     }
 
     /// <summary>

@@ -20,7 +20,7 @@ internal static partial class ReplicaLog
     public static partial void Failed(ILogger logger, LogLevel level, Exception? failure, NodeName node, GroupId group,
         ReplicaId replica, Term term, string reason);
 
-    [LoggerMessage(22, LogLevel.Warning, "{Node} {Group} {Replica}: {Stall}; giving up leadership, callers get Busy")]
+    [LoggerMessage(22, LogLevel.Warning, "{Node} {Group} {Replica}: {Stall}; giving up leadership, refusing requests")]
     public static partial void Stalled(ILogger logger, NodeName node, GroupId group, ReplicaId replica, string stall);
 
     [LoggerMessage(23, LogLevel.Information, "{Node} {Group} {Replica}: snapshot at {Last}, {Bytes} bytes")]

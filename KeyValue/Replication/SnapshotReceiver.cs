@@ -180,7 +180,7 @@ internal sealed class SnapshotReceiver(Replica replica)
     /// </summary>
     private void OnPartNotWritten(SnapshotReceiving receiving, SnapshotChunk chunk, string reason)
     {
-        replica.Snapshots.NoteTrouble(_trouble, receiving.Snapshot, "cannot catch up by a snapshot", reason);
+        replica.Snapshots.NoteTrouble(_trouble, receiving.Snapshot, "cannot install the leader's snapshot", reason);
         OnPartRefused(receiving, chunk, reason);
     }
 

@@ -201,7 +201,7 @@ internal sealed class SnapshotTaking
         _replica.Snapshots.Sender.EndAwaiting();
         // The leader may have sent a newer snapshot in the meantime.
         if (_replica.Storage.Snapshot is { } newer && newer.Last.Index >= last.Index) return;
-        _replica.Snapshots.NoteTrouble(_trouble, last, "could write no snapshot, so its log grows", reason);
+        _replica.Snapshots.NoteTrouble(_trouble, last, "could not write a snapshot, so its log grows", reason);
     }
 
     private void OnTaken(SnapshotFile file, long logBytes)

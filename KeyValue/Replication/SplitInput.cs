@@ -45,9 +45,9 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
         if (replica.State.Merges.Incoming is { } incoming)
             return $"{group} is about to take {incoming.Source.Group} over.";
         if (key is null) return $"{group} has no key at which it could be split.";
-        if (key.AsSpan().SequenceEqual(now.Start)) return $"The key is where {group} begins already.";
+        if (key.AsSpan().SequenceEqual(now.Start)) return $"{group} already begins at this key; choose another.";
         if (!replica.State.CanSplitAt(key)) return $"The key is not inside the range of {now}.";
-        if (key.Length > replica.State.Limits.MaxKeyBytes) return "The key is larger than keys may be.";
+        if (key.Length > replica.State.Limits.MaxKeyBytes) return "The key exceeds the size limit; choose another.";
         return null;
     }
 

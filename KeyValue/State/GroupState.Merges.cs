@@ -69,7 +69,7 @@ public sealed partial class GroupState
         if (incoming.Merge != chunk.Merge) return $"{group} takes over {incoming.Source.Group} in {incoming.Merge}.";
         bool isSame = incoming.Source == chunk.Source && incoming.TotalBytes == chunk.TotalBytes
             && incoming.Checksum == chunk.Checksum;
-        if (!isSame) return $"{group} has begun with another content in {chunk.Merge}.";
+        if (!isSame) return $"{group} is receiving different data for {chunk.Merge}.";
         return chunk.OffsetBytes <= incoming.NextOffsetBytes
             ? null
             : $"{group} expects the chunk at {incoming.NextOffsetBytes} next, not at {chunk.OffsetBytes}.";

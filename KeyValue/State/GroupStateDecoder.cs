@@ -124,7 +124,7 @@ public sealed partial class GroupStateDecoder
         (FeatureLevel level, ulong lastVersion) = ReadLevel(ref reader);
         if (!read || !reader.IsAtEnd) throw Malformed("its header has the wrong length");
         if (StoreLimits.Decode(limits) != _limits)
-            throw Malformed("it was made under other limits than those this cluster was formed with");
+            throw Malformed("its limits differ from this cluster's");
         if (time > long.MaxValue || nextSession == 0 || _sessionsLeft > (uint)_limits.MaxSessions)
             throw Malformed("a number in its header is out of bounds");
         _state = new GroupState.Restoration(GroupDescriptor.Decode(descriptor), _limits,

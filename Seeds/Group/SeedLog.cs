@@ -14,7 +14,7 @@ internal static partial class SeedLog
     [LoggerMessage(155, LogLevel.Warning, "This silo waits for its cluster. {Obstacle}")]
     public static partial void Founding(ILogger logger, string obstacle);
 
-    [LoggerMessage(156, LogLevel.Warning, "This seed stops with its data valid. In the seeds' group, {What}.")]
+    [LoggerMessage(156, LogLevel.Warning, "This seed stops; its data is intact. In the seeds' group, {What}.")]
     public static partial void LeavesBehind(ILogger logger, string what);
 
     [LoggerMessage(151, LogLevel.Critical, "This silo has stopped working as a seed: {Why}")]

@@ -64,7 +64,7 @@ public sealed class LostNodeTests : IAsyncLifetime
                 ? throw new DiskException(DiskFailure.PermissionDenied, "log", "Cannot open log: permission denied.")
                 : NodeStorage.OpenOwnedAsync(new LocalDisk(FolderOf(node)), context),
         });
-        Assert.Contains("permission denied. After you fix that, say 'start node-2'",
+        Assert.Contains("permission denied. After you fix that, run 'start node-2'",
             (await cluster.GetStatusAsync()).Nodes.Single(node => !node.IsUp).Problem, StringComparison.Ordinal);
         isRefused = false;
         await cluster.StartAsync(Lost);
@@ -83,7 +83,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         string[] before = Content();
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _temporary.StartAsync());
         Assert.IsType(isThirdDamaged ? typeof(CorruptionException) : typeof(FormationException), refusal);
-        Assert.Contains(isThirdDamaged ? "none was made there" : "1 of its 3 nodes can be used, and it takes 2",
+        Assert.Contains(isThirdDamaged ? "none was made there" : "1 of its 3 nodes can be used, but it needs 2",
             refusal.Message, StringComparison.Ordinal);
         Assert.Equal(before, Content());
     }

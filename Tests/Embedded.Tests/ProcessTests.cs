@@ -93,7 +93,7 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(0, exitCode);
         Assert.Equal("OK\n1\n", printed);
         Assert.Contains("Warning: with 1 node", errors, StringComparison.Ordinal);
-        Assert.Contains("say 'node add node-2' and 'node add node-3'", errors, StringComparison.Ordinal);
+        Assert.Contains("run 'node add node-2' and 'node add node-3'", errors, StringComparison.Ordinal);
     }
 
     [Fact]

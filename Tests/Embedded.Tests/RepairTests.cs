@@ -26,7 +26,7 @@ public sealed class RepairTests : IAsyncLifetime
             (await Assert.ThrowsAsync<FormationException>(() => StartAsync())).Message);
 
         await StartAsync(withoutMajority: true);
-        Assert.EndsWith("Nothing was changed. To do this, say: recover g1 --accept-loss\n",
+        Assert.EndsWith("Nothing was changed. To do this, run: recover g1 --accept-loss\n",
             await RunAsync("recover g1"));
         Assert.Matches(@"(?s)g1 goes on from node-3, which has 2 keys.*\nOK\nOK\n$",
             await RunAsync("recover all --accept-loss\nput a new"));

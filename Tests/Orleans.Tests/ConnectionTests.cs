@@ -1,4 +1,6 @@
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Client;
@@ -20,6 +22,16 @@ public sealed class ConnectionTests
         _connection = new ClusterConnection(
             NeverAnswers.Of<IClusterClient>(_keys.Add), Options.Create(options),
             NullLogger<ClusterConnection>.Instance);
+    }
+
+    [Fact]
+    public void Invalid_client_options_are_refused_by_their_names()
+    {
+        using IHost host = new HostBuilder().UseOrleansClient(client => client.UseLocalhostClustering()
+            .AddOrleansRaftClient(options => options.AttemptTimeout = options.StatusTimeout = TimeSpan.Zero)).Build();
+        OptionsValidationException refusal = Assert.Throws<OptionsValidationException>(
+            () => host.Services.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value);
+        Assert.Matches("AttemptTimeout is .* StatusTimeout is ", refusal.Message);
     }
 
     [Fact]

@@ -138,7 +138,7 @@ public sealed class ImportFileTests : ShellTests
         File.WriteAllBytes(PathOf("rows.tsv"), [.. "caf"u8, 0xE9, .. "\t1\n"u8]);
         string refused = await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}");
         Assert.Contains(@"line 1: byte 4, \xe9, is not UTF-8; to store the text in UTF-8, ", refused);
-        Assert.Contains("as in --encoding windows-1252; to store the bytes of a tsv file as they are, say --encoding bytes",
+        Assert.Contains("as in --encoding windows-1252; to store the bytes of a tsv file as they are, add --encoding bytes",
             refused);
         await RunAsync($"import {PathOf("rows.tsv")} --encoding windows-1252");
         await ExpectAsync(["scan '' ''"], "café\t1", "(1 rows)");

@@ -34,8 +34,8 @@ internal static class ControllerJob
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            throw new ShellException("Canceled", "no longer watched; the cluster goes on with any accepted request; "
-                + $"to resume watching, or in case the request was not accepted, repeat it, which is safe: {again}");
+            throw new ShellException("Canceled", "stopped waiting; the cluster goes on with any accepted request; "
+                + $"to wait again, or in case the request was not accepted, repeat it, which is safe: {again}");
         }
         catch (UnavailableException failure)
         {

@@ -43,7 +43,7 @@ internal sealed class ListGroupsCommand : ShellCommand
     {
         const int Most = StoreNodeOptions.MaxGroups;
         if (arguments.Count != 2 || !arguments[0].Equals("add"u8))
-            throw new ShellException("BadArgument", $"only add and a number can follow; usage: {Usage}");
+            throw new ShellException("BadArgument", $"the only subcommand is add, with a number; usage: {Usage}");
         if (!int.TryParse(arguments[1].Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out int more)
             || more is < 1 or > Most)
         {

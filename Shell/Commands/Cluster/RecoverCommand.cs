@@ -39,7 +39,7 @@ internal sealed class RecoverCommand : ShellCommand
         foreach (string line in plan.Lines) context.Output.Text(line);
         if (!arguments.Has("accept-loss"))
         {
-            context.Output.Line($"Nothing was changed. To do this, say: {command} --accept-loss");
+            context.Output.Line($"Nothing was changed. To do this, run: {command} --accept-loss");
             return;
         }
         await context.Output.FlushAsync();

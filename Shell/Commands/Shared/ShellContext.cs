@@ -33,7 +33,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
 
     /// <exception cref="ShellException">The store cannot send requests to individual groups.</exception>
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",
-        "this shell's store has no replicas to ask; use the kv tool or the embedded host");
+        "this command needs a cluster, and this shell has none; use the kv tool or the embedded host");
 
     /// <summary>Commits a transaction. Prints <c>OK</c>, or <c>MISMATCH</c> and a description of the first condition that
     /// did not hold.</summary>

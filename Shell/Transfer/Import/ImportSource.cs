@@ -110,7 +110,7 @@ internal sealed class ImportSource : IAsyncDisposable
             ? $"byte {place} is zero, which is not valid in text; if the file is in UTF-16, use --encoding utf-16le"
             : $"byte {place}, \\x{value:x2}, is not UTF-8; to store the text in UTF-8, name the file's encoding, as in "
                 + "--encoding windows-1252";
-        return $"{problem}; to store the bytes of a tsv file as they are, say --encoding bytes";
+        return $"{problem}; to store the bytes of a tsv file as they are, add --encoding bytes";
     }
 
     /// <summary>Wraps the file's stream. Disposing the wrapper leaves the file open.</summary>

@@ -229,7 +229,7 @@ public sealed class AdministrationServerTests
     public void Draining_and_removing_are_refused_if_replicas_have_nowhere_to_go()
     {
         Begin(nodes: 3);
-        Require(Refused, "g0 has nowhere to go from node-3", new DrainNodeRequest(Node(3)));
+        Require(Refused, "g0 cannot be moved off node-3", new DrainNodeRequest(Node(3)));
         Require(Refused, "nowhere to go", new RemoveNodeRequest(Node(3)));
         Require(Refused, "There is no node nobody; the nodes are node-1, node-2, node-3",
             new DrainNodeRequest(new("nobody")));
@@ -241,7 +241,7 @@ public sealed class AdministrationServerTests
     {
         Begin(nodes: 4);
         Assert.Equal(UnderWay, Serve(new DrainNodeRequest(Node(3))).Status);
-        Require(Refused, "g0 has nowhere to go from node-2: the remaining live nodes can hold 2 of its 3 replicas",
+        Require(Refused, "g0 cannot be moved off node-2: the remaining live nodes can hold 2 of its 3 replicas",
             new DrainNodeRequest(Node(2)));
         Require(Refused, "nowhere to go", new RemoveNodeRequest(Node(2)));
         Serve(new DrainNodeRequest(Node(3), Undo: true));

@@ -192,7 +192,7 @@ public sealed class MergeControlTests
         cluster.RunUntil(() => merge.Row.Phase == MergePhase.Abandoning, Seconds(60), "it is given up");
         cluster.RunFor(Seconds(20));
         Assert.Equal(MergePhase.Abandoning, merge.Row.Phase);
-        Assert.Contains("g2 has no leader, and only it can say that it did not take g1, which waits",
+        Assert.Contains("g2 has no leader to abandon the merge, so g1 stays frozen",
             Assert.Single(cluster.Administer(new BalanceStatusRequest()).Balance!.UnderWay), StringComparison.Ordinal);
         Running<string?> read = cluster.Begin(() => GetAsync(client, "A1"));
         Running<bool> append = cluster.Begin(() => client.AppendAsync(Bytes.Of("A0"), Bytes.Of("+")));

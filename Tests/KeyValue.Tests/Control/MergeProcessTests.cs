@@ -47,7 +47,7 @@ public sealed class MergeProcessTests
     public void The_source_resumes_only_after_the_target_has_abandoned_the_merge()
     {
         Require(MergeAction.OrderAbandon, "late", Abandoning, Fine);
-        Require(MergeAction.Wait, "g2 has no leader, and only it can say", Abandoning, Fine with { TargetLeader = null });
+        Require(MergeAction.Wait, "g2 has no leader to abandon the merge", Abandoning, Fine with { TargetLeader = null });
         Require(MergeAction.NoteTaken, "taken", Abandoning, Fine with { Target = Taken });
         Require(MergeAction.NoteAbandoned, "given it up", Abandoning, Fine with { Target = GivenUp });
         Require(MergeAction.OrderThaw, "late", Abandoned, Fine);

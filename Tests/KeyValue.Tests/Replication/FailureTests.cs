@@ -178,7 +178,7 @@ public class FailureTests
         for (int i = 0; i < 5; i++) cluster.Put(client, $"k{i}", value);
         cluster.RunFor(Seconds(0.1));
         Assert.Equal(1, tries);
-        Assert.Contains($"g1 could write no snapshot, so its log grows: Cannot {kind}", cluster.Nodes[node]
+        Assert.Contains($"g1 could not write a snapshot, so its log grows: Cannot {kind}", cluster.Nodes[node]
             .GetStatus().Problem);
         Assert.DoesNotContain(cluster.Disks[node].Files, f => f.StartsWith("snapshots/", StringComparison.Ordinal));
         // The replica retries after 1 s, and again after 2 s more. It keeps serving meanwhile.
@@ -235,7 +235,7 @@ public class FailureTests
         for (int i = 0; i < 3; i++) cluster.Put(client, $"k{i}", value);
         cluster.RunUntil(() => cluster.Nodes[node].GetStatus().Problem is not null, Seconds(5),
             "it says that it takes no snapshots");
-        Assert.Contains("g1 could write no snapshot", cluster.Nodes[node].GetStatus().Problem);
+        Assert.Contains("g1 could not write a snapshot", cluster.Nodes[node].GetStatus().Problem);
         Assert.Null(cluster.ReplicaOn(node).StopReason);
 
         for (int i = 3; i < 60; i++) cluster.Put(client, $"k{i}", value);

@@ -81,7 +81,7 @@ public class SnapshotTransferTests
             cluster.Disks[behind].FailNext(DiskOperationKind.Write, "snapshots", DiskFailure.Full);
         cluster.Network.Heal();
         cluster.RunUntil(() => tries.Count == 2, Seconds(30), "it was tried again");
-        Assert.Contains("g1 cannot catch up by a snapshot", cluster.Nodes[behind].GetStatus().Problem);
+        Assert.Contains("g1 cannot install the leader's snapshot", cluster.Nodes[behind].GetStatus().Problem);
         CatchUp(cluster, behind);
         Assert.True(tries[1] - tries[0] >= Seconds(1) && tries[2] - tries[1] >= Seconds(2)
             && tries[3] - tries[2] >= Seconds(4), string.Join(", ", tries));
