@@ -127,7 +127,9 @@ public static class StrictCommandLine
         if (next is null) return null;
         // The parser treats an unknown option that follows a multi-value option as one more value.
         bool hasValue = given.Tokens.Count > 1 && !arguments.Zip(arguments.Skip(1)).Contains((name, next));
-        return hasValue ? $"Unrecognized command or argument '{next}'." : $"{name} needs a value, but {next} follows it.";
+        return hasValue
+            ? $"Unrecognized command or argument '{next}'."
+            : $"{name} needs a value, but {next} follows it.";
 
         bool IsNoFlag(string argument) => argument.StartsWith(name, StringComparison.Ordinal)
             && argument[name.Length..] is ['=' or ':', .. var value] && !bool.TryParse(value, out _);

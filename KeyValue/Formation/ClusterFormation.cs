@@ -205,7 +205,7 @@ internal sealed class ClusterFormation(
             Refuse(hello.From, $"{hello.From} has an empty or foreign data directory (store {hello.Store}); cluster "
                 + $"{record.Cluster} knows it with store {expected}. "
                 + "It must not vote without its earlier data. Put its data directory back; if that is lost, run "
-                + $"'node replace {hello.From}' to the cluster and start it again when that is done.");
+                + $"'node replace {hello.From}', and start the node again when that is done.");
     }
 
     /// <summary>

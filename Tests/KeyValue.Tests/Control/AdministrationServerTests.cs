@@ -230,7 +230,7 @@ public sealed class AdministrationServerTests
     {
         Begin(nodes: 3);
         Require(Refused, "g0 cannot be moved off node-3", new DrainNodeRequest(Node(3)));
-        Require(Refused, "nowhere to go", new RemoveNodeRequest(Node(3)));
+        Require(Refused, "cannot be moved off", new RemoveNodeRequest(Node(3)));
         Require(Refused, "There is no node nobody; the nodes are node-1, node-2, node-3",
             new DrainNodeRequest(new("nobody")));
         Assert.All(_registry.Nodes.Values, node => Assert.Equal(NodeIntent.Member, node.Row.Intent));
@@ -243,10 +243,10 @@ public sealed class AdministrationServerTests
         Assert.Equal(UnderWay, Serve(new DrainNodeRequest(Node(3))).Status);
         Require(Refused, "g0 cannot be moved off node-2: the remaining live nodes can hold 2 of its 3 replicas",
             new DrainNodeRequest(Node(2)));
-        Require(Refused, "nowhere to go", new RemoveNodeRequest(Node(2)));
+        Require(Refused, "cannot be moved off", new RemoveNodeRequest(Node(2)));
         Serve(new DrainNodeRequest(Node(3), Undo: true));
         Assert.Equal(UnderWay, Serve(new RemoveNodeRequest(Node(2))).Status);
-        Require(Refused, "nowhere to go", new DrainNodeRequest(Node(3)));
+        Require(Refused, "cannot be moved off", new DrainNodeRequest(Node(3)));
     }
 
     [Fact]

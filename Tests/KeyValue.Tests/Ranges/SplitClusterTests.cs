@@ -310,7 +310,7 @@ public sealed class SplitClusterTests
         Assert.Equal(SplitStatus.Split, Split(cluster, First, "m", Second).Status);
         cluster.RunUntil(() => cluster.LeaderOf(Second) is not null, Seconds(5), "the new group has a leader");
         Refused("z", Third, "not inside the range of");
-        Refused("m", Third, "begins already", Second);
+        Refused("m", Third, "already begins", Second);
         Assert.Equal(SplitStatus.NotLeader, cluster.Run(() => cluster.ReplicaOn(cluster.Followers()[0])
             .SplitAsync(Bytes.Of("c"), Third)).Status);
         Replica leader = cluster.ReplicaOn(cluster.Leader());

@@ -134,7 +134,7 @@ public sealed class MergeTests
         Take(target, content.ChunkAt(0, 40)!);
         Take(target, content.ChunkAt(0, 40)!);
         Refused(target, Operation.Absorb(content.ChunkAt(41, 40)!), "expects the chunk at 40");
-        Refused(target, Operation.Absorb(content.ChunkAt(40, 40)! with { Checksum = 5 }), "another content");
+        Refused(target, Operation.Absorb(content.ChunkAt(40, 40)! with { Checksum = 5 }), "different data");
         Refused(target, Operation.Absorb(content.ChunkAt(40, 40)! with { Merge = new MergeId(2) }), "in m1");
         Refused(target, Operation.TakeOver(First), $"has 40 of {content.Bytes.Length}");
         Take(target, content.ChunkAt(40, 40)!);

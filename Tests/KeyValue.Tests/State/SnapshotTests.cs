@@ -233,7 +233,7 @@ public sealed class SnapshotTests
             Assert.Throws<InvalidDataException>(() => Decode(content[..length], 1000));
         Assert.Throws<InvalidDataException>(() => Decode([.. content, 0], 1000));
         var other = new GroupStateDecoder(Limits with { SessionWindow = 51 });
-        Assert.Contains("other limits", Assert.Throws<InvalidDataException>(() => other.Add(content)).Message,
+        Assert.Contains("limits differ", Assert.Throws<InvalidDataException>(() => other.Add(content)).Message,
             StringComparison.Ordinal);
     }
 
