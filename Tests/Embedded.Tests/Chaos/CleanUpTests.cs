@@ -30,7 +30,7 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "started");
         // A process that a shell started in the background ignores INT, and so do its children.
         if (signal == "INT" && IsInterruptIgnored()) signal = "TERM";
-        using (Process kill = Process.Start("kill", [$"-{signal}", $"{run.Id}"])) await kill.WaitForExitAsync();
+        using (Process kill = Process.Start("sh", ["-c", $"kill -{signal} {run.Id}"])) await kill.WaitForExitAsync();
         await ReadUntilAsync(run, "interrupted");
         await run.WaitForExitAsync().WaitAsync(Deadline);
         Assert.Equal(130, run.ExitCode);
@@ -50,7 +50,7 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "kill: the whole process");
         await WaitUntilAsync("the store is being started",
             () => ProcessesOfTheRun().Any(process => !before.Contains(process.Id)));
-        using (Process kill = Process.Start("kill", ["-TERM", $"{run.Id}"])) await kill.WaitForExitAsync();
+        using (Process kill = Process.Start("sh", ["-c", $"kill -TERM {run.Id}"])) await kill.WaitForExitAsync();
         await ReadUntilAsync(run, "interrupted");
         await run.WaitForExitAsync().WaitAsync(Deadline);
         Assert.Equal(130, run.ExitCode);

@@ -34,7 +34,7 @@ internal static class SmallFileSystem
             UnmountAsync(folder).GetAwaiter().GetResult();
             return true;
         }
-        catch (InvalidOperationException)
+        catch (Exception failure) when (failure is InvalidOperationException or System.ComponentModel.Win32Exception)
         {
             return false;
         }
