@@ -77,11 +77,15 @@ internal sealed class RaftDistributedCache(IKeyValueStore store, OrleansRaftCach
         // Check the expiry here too: the store removes expired rows a little late, and its clock stands still while the
         // cluster is down.
         if (head.TimeLeft <= TimeSpan.Zero || timeToLive <= TimeSpan.Zero) return null;
-        // The condition keeps a renewal from undoing a concurrent Set or Remove.
-        if (expiry.NeedsRenewal(head.TimeLeft, now))
-            await store.PutAsync(key, head.Value, ifVersion: head.Version, timeToLive, token);
+        if (expiry.NeedsRenewal(head.TimeLeft, now)) await RenewAsync(key, head, timeToLive, token);
         return entry[CacheExpiry.Bytes..];
     }
+
+    // The condition keeps a renewal from undoing a concurrent Set or Remove.
+    private Task<TransactionResult> RenewAsync(
+        byte[] key, VersionedValue head, TimeSpan? timeToLive, CancellationToken token) =>
+        store.Transaction().RequireVersion(key, head.Version).Put(key, head.Value, timeToLive).UseReserve()
+            .CommitAsync(token);
 
     private byte[] KeyOf(string key)
     {

@@ -79,7 +79,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
         long start = Stopwatch.GetTimestamp();
         try
         {
-            TransactionResult result = await condition.Put(key, _value, LeaseTime).CommitAsync(token);
+            TransactionResult result = await condition.Put(key, _value, LeaseTime).UseReserve().CommitAsync(token);
             if (!result.Committed) return null;
             (_leaseStart, _mayHold) = (start, true);
             return result.Versions[0];

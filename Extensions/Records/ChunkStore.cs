@@ -46,8 +46,12 @@ internal sealed class ChunkStore(IKeyValueStore store)
     public static UnavailableException Interrupted(byte[] owner) => new(
         $"Writing the large value of '{ProviderKeys.Describe(owner)}' took too long; nothing was changed. Try again.");
 
+    public StoreTransaction Begin(bool useReserve) =>
+        useReserve ? store.Transaction().UseReserve() : store.Transaction();
+
     /// <summary>Writes the chunks of a record. Readers do not see them yet.</summary>
-    public async Task UploadAsync(byte[] owner, ChunkSet chunks, ReadOnlyMemory<byte> value, CancellationToken token)
+    public async Task UploadAsync(
+        byte[] owner, ChunkSet chunks, ReadOnlyMemory<byte> value, bool useReserve, CancellationToken token)
     {
         byte[] marker = RowFormat.Write(writer =>
         {
@@ -57,10 +61,10 @@ internal sealed class ChunkStore(IKeyValueStore store)
         byte[] lease = chunks.LeaseKey;
         try
         {
-            await store.Transaction().Put(chunks.MarkerKey, marker).Put(lease, Leased, LeaseTime).CommitAsync(token);
+            await Begin(useReserve).Put(chunks.MarkerKey, marker).Put(lease, Leased, LeaseTime).CommitAsync(token);
             for (int i = 0; i < chunks.Count; i++)
             {
-                TransactionResult result = await store.Transaction().RequireValue(lease, Leased)
+                TransactionResult result = await Begin(useReserve).RequireValue(lease, Leased)
                     .Put(lease, Leased, LeaseTime).Put(chunks.KeyOf(i), value[chunks.RangeOf(i)]).CommitAsync(token);
                 if (!result.Committed) throw Interrupted(owner);
             }

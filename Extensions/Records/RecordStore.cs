@@ -45,12 +45,13 @@ internal sealed class RecordStore(IKeyValueStore store)
 
     /// <summary>Writes a record if it still has the expected version.</summary>
     /// <param name="stamp">Must differ from that of every other write; null for a random one.</param>
-    public async Task<RecordWrite> WriteAsync(
-        byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token, long? stamp = null)
+    /// <param name="useReserve">Whether a full store must take this write too.</param>
+    public async Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
+        CancellationToken token, long? stamp = null, bool useReserve = false)
     {
-        ChunkSet? chunks = await UploadIfLargeAsync(key, value, token);
+        ChunkSet? chunks = await UploadIfLargeAsync(key, value, useReserve, token);
         byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
-        return await ReplaceHeadAsync(key, head, chunks, expected, token);
+        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, token);
     }
 
     /// <summary>
@@ -65,7 +66,7 @@ internal sealed class RecordStore(IKeyValueStore store)
     {
         byte[] head = read is null ? RecordHead.Cleared(stamp) : RecordHead.Restamp(read.Head.Value.Span, stamp);
         RecordVersion old = read?.Version ?? default;
-        StoreTransaction fence = store.Transaction().RequireVersion(key, old.Number).Put(key, head);
+        StoreTransaction fence = store.Transaction().RequireVersion(key, old.Number).Put(key, head).UseReserve();
         if (await CommitAsync(fence, key, head, token) is not { Committed: true, Versions: [long version] })
             return null;
         return new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null));
@@ -74,7 +75,7 @@ internal sealed class RecordStore(IKeyValueStore store)
     /// <summary>Removes a record's value if the record still has the expected version.</summary>
     /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
     public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token) =>
-        ReplaceHeadAsync(key, delete ? null : RecordHead.Cleared(), chunks: null, expected, token);
+        ReplaceHeadAsync(key, delete ? null : RecordHead.Cleared(), chunks: null, expected, useReserve: true, token);
 
     /// <summary>
     /// Writes a record regardless of its version. The marker row of its chunks is kept, so the sweep removes the chunks
@@ -84,7 +85,7 @@ internal sealed class RecordStore(IKeyValueStore store)
     public async Task OverwriteAsync(
         byte[] key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive, CancellationToken token)
     {
-        if (await UploadIfLargeAsync(key, value, token) is not { } chunks)
+        if (await UploadIfLargeAsync(key, value, useReserve: false, token) is not { } chunks)
         {
             await store.Transaction().Put(key, RecordHead.Inline(value.Span), timeToLive).CommitAsync(token);
             return;
@@ -97,20 +98,20 @@ internal sealed class RecordStore(IKeyValueStore store)
     }
 
     private async ValueTask<ChunkSet?> UploadIfLargeAsync(
-        byte[] key, ReadOnlyMemory<byte> value, CancellationToken token)
+        byte[] key, ReadOnlyMemory<byte> value, bool useReserve, CancellationToken token)
     {
         StoreLimits limits = await store.GetLimitsAsync(token) ?? DefaultLimits;
         if (value.Length <= limits.MaxValueBytes - RecordHead.HeaderBytes) return null;
         ChunkSet chunks = ChunkStore.Plan(value.Length, limits);
         limits.Check(key, RecordHead.Chunked(chunks));
-        await _chunks.UploadAsync(key, chunks, value, token);
+        await _chunks.UploadAsync(key, chunks, value, useReserve, token);
         return chunks;
     }
 
     private async Task<RecordWrite> ReplaceHeadAsync(
-        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, CancellationToken token)
+        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, bool useReserve, CancellationToken token)
     {
-        StoreTransaction transaction = store.Transaction().RequireVersion(key, expected.Number);
+        StoreTransaction transaction = _chunks.Begin(useReserve).RequireVersion(key, expected.Number);
         if (head is null) transaction.Delete(key);
         else transaction.Put(key, head);
         // FindAsync may return the chunks of a newer version. They are not deleted, because the transaction's version

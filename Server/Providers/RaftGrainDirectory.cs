@@ -87,12 +87,29 @@ internal sealed partial class RaftGrainDirectory(
         ReadOnlyMemory<byte>? expected = null;
         while (true)
         {
-            CompareAndSetResult result = await Store.CompareAndSetAsync(key, expected, row);
+            CompareAndSetResult result = await ReplaceAsync(key, expected, row);
             if (result.Applied) return address;
             expected = result.Current;
             if (expected is not { } found) continue;
             GrainAddress registered = GrainRows.DecodeAddress(key, found);
             if (!registered.Equals(previous)) return registered;
+        }
+    }
+
+    /// <summary>Works on a full store too, because no grain could be read or cleared otherwise.</summary>
+    private async Task<CompareAndSetResult> ReplaceAsync(byte[] key, ReadOnlyMemory<byte>? expected, byte[] row)
+    {
+        try
+        {
+            return await Store.CompareAndSetAsync(key, expected, row);
+        }
+        catch (StoreFullException)
+        {
+            StoreTransaction replace = Store.Transaction().UseReserve().Put(key, row);
+            replace = expected is { } old ? replace.RequireValue(key, old) : replace.RequireAbsent(key);
+            return (await replace.CommitAsync()).Committed
+                ? new CompareAndSetResult(Applied: true, row)
+                : new CompareAndSetResult(Applied: false, await Store.GetAsync(key));
         }
     }
 

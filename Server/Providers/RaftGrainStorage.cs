@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
@@ -12,7 +13,7 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
     IActivatorProvider activators, IGrainContextAccessor contexts) : IGrainStorage
 {
     // Orleans passes the same IGrainState object in all calls for one state of one activation.
-    private readonly ConditionalWeakTable<object, StateOwner> _owners = [];
+    private readonly ConditionalWeakTable<object, OwnedState> _owners = [];
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -21,13 +22,15 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var state = new StateRecord(grainId, stateName);
-        StoredRecord? record = Kind<T>.IsTransactional
-            ? await OwnerOf(grainState, state).LoadAsync(cancellationToken)
+        OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
+        StoredRecord? record = owned is not null
+            ? await owned.Owner.LoadAsync(cancellationToken)
             : await records.ReadAsync(keys.Of(grainId, stateName), cancellationToken);
         grainState.State =
             record?.Value is { } bytes ? state.Deserialize<T>(bytes, options) ?? Create<T>() : Create<T>();
         grainState.ETag = record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
+        owned?.LastSequenceId = Kind<T>.LastSequenceId!(grainState.State);
     }
 
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -40,8 +43,8 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         string? expected = grainState.ETag;
         ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, options);
         var version = RecordVersion.Parse(expected);
-        RecordWrite write = Kind<T>.IsTransactional
-            ? await OwnerOf(grainState, state).WriteAsync(bytes, version, cancellationToken)
+        RecordWrite write = Kind<T>.LastSequenceId is { } last
+            ? await Own(grainState, state).WriteAsync(bytes, version, last(grainState.State!), cancellationToken)
             : await records.WriteAsync(keys.Of(grainId, stateName), bytes, version, cancellationToken);
         grainState.ETag = state.ETagAfter(write, expected);
         grainState.RecordExists = true;
@@ -63,13 +66,37 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
 
     private T Create<T>() => activators.GetActivator<T>().Create();
 
-    private StateOwner OwnerOf(object grainState, StateRecord state) => _owners.GetValue(grainState,
-        _ => new StateOwner(records, state, keys.Of(state.Grain, state.Name), contexts.GrainContext));
+    private OwnedState Own(object grainState, StateRecord state) => _owners.GetValue(grainState,
+        _ => new OwnedState(new StateOwner(records, state, keys.Of(state.Grain, state.Name), contexts.GrainContext)));
+
+    private static long LastSequenceIdOf<TState>(TransactionalStateRecord<TState> record) where TState : class, new() =>
+        record.PendingStates is [.., var last] ? last.SequenceId : record.CommittedSequenceId;
+
+    /// <summary>A transactional state that Orleans keeps here, for lack of a transactional storage.</summary>
+    private sealed class OwnedState(StateOwner owner)
+    {
+        public StateOwner Owner => owner;
+
+        /// <summary>The number of the newest state in the record, prepared or committed.</summary>
+        public long LastSequenceId { get; set; }
+
+        public async Task<RecordWrite> WriteAsync(
+            ReadOnlyMemory<byte> value, RecordVersion expected, long lastSequenceId, CancellationToken token)
+        {
+            RecordWrite write = await owner.WriteAsync(value, expected, lastSequenceId > LastSequenceId, token);
+            if (write.Applied) LastSequenceId = lastSequenceId;
+            return write;
+        }
+    }
 
     private static class Kind<T>
     {
-        /// <summary>Whether Orleans keeps a transactional state here, for lack of a transactional storage.</summary>
-        public static readonly bool IsTransactional =
-            typeof(T).IsGenericType && typeof(T).GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>);
+        /// <summary>Null for an ordinary state, which is not transactional.</summary>
+        public static readonly Func<T, long>? LastSequenceId =
+            typeof(T).IsGenericType && typeof(T).GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
+                ? typeof(RaftGrainStorage)
+                    .GetMethod(nameof(LastSequenceIdOf), BindingFlags.NonPublic | BindingFlags.Static)!
+                    .MakeGenericMethod(typeof(T).GenericTypeArguments).CreateDelegate<Func<T, long>>()
+                : null;
     }
 }

@@ -51,7 +51,8 @@ internal sealed class RaftTransactionalStorage<TState>(
         IEnumerable<PreparedState> prepared =
             (statesToPrepare ?? []).Where(pending => pending.SequenceId >= (commitUpTo ?? 0)).Select(Pack);
         TransactionalRecord next = _record.Apply(metadata, prepared, commitUpTo, abortAfter);
-        RecordWrite write = await owner.WriteAsync(serializer.SerializeToArray(next), _version, CancellationToken.None);
+        RecordWrite write = await owner.WriteAsync(
+            serializer.SerializeToArray(next), _version, statesToPrepare is [_, ..], CancellationToken.None);
         string etag = state.ETagAfter(write, expectedETag)!;
         (_record, _version) = (next, write.Version);
         return etag;

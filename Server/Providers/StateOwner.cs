@@ -41,8 +41,11 @@ internal sealed class StateOwner(RecordStore records, StateRecord state, byte[] 
     }
 
     /// <summary>Writes the record if it still has the expected version.</summary>
-    public Task<RecordWrite> WriteAsync(ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token) =>
-        records.WriteAsync(key, value, expected, token, NextStamp());
+    /// <param name="addsState">False for the write of a transaction that only reads, or that ends one which is
+    /// prepared. A full store takes those.</param>
+    public Task<RecordWrite> WriteAsync(
+        ReadOnlyMemory<byte> value, RecordVersion expected, bool addsState, CancellationToken token) =>
+        records.WriteAsync(key, value, expected, token, NextStamp(), useReserve: !addsState);
 
     private long NextStamp() => _firstStamp + _writes++;
 

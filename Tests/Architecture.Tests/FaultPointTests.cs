@@ -17,6 +17,8 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Testing", "Orleans.Raft.Simulator", "Orleans.Raft.Mutations", "Orleans.Raft.Fuzz",
         "Orleans.Raft.Storage", "Orleans.Raft.Storage.PostgreSql", "Orleans.Raft.KeyValue",
         "Orleans.Raft.Embedded", // The program sees the internals of its library, which has no fault point.
+        // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
+        "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
     ];
 
     [Theory]
@@ -38,6 +40,12 @@ public sealed partial class FaultPointTests
             friend => Assert.True(friend.EndsWith(".Tests", StringComparison.Ordinal) || Friends.Contains(friend),
                 $"{name} shows its internals to {friend}"));
     }
+
+    [Fact]
+    public void No_host_sees_the_type_of_the_fault_points() => Assert.DoesNotContain(
+        Assembly.Load("Orleans.Raft.Core").GetCustomAttributes<InternalsVisibleToAttribute>(),
+        friend => friend.AssemblyName is "Orleans.Raft.Server" or "Orleans.Raft.Silo" or "Orleans.Raft.Embedded"
+            or "Orleans.Raft.Embedded.Library");
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()

@@ -17,7 +17,7 @@ public sealed class RepairTests
         DateTimeOffset end = DateTimeOffset.UnixEpoch.AddYears(70);
         (silo.Options.CertificateEnd, silo.Options.Notice) = (() => end, () => "no TLS");
         NodeHealth health = (await administration.GetStatusAsync()).Nodes[0].Health!;
-        Assert.Equal((FeatureLevel.Highest.Program, end, "no TLS"),
+        Assert.Equal((typeof(StoreNode).Assembly.GetName().Version!.ToString(3), end, "no TLS"),
             (health.Version, health.CertificateEnd, health.Notice));
         Assert.True(health is { DiskFreeBytes: null, SlowestFlush: not null, ClockOffset: not null }, $"{health}");
 

@@ -27,6 +27,9 @@ public interface IAccountGrain : IGrainWithStringKey
     Task<int> Add(int amount);
 
     [Transaction(TransactionOption.Create)]
+    Task<int> Read();
+
+    [Transaction(TransactionOption.Create)]
     Task Pay(IAccountGrain receiver, int amount);
 }
 
@@ -85,6 +88,8 @@ public sealed class AccountGrain([TransactionalState("balance")] ITransactionalS
     : Grain, IAccountGrain
 {
     public Task<int> Add(int amount) => balance.PerformUpdate(state => state.Amount += amount);
+
+    public Task<int> Read() => balance.PerformRead(state => state.Amount);
 
     public async Task Pay(IAccountGrain receiver, int amount)
     {
