@@ -5,9 +5,6 @@ internal sealed class RouteLearner(SiloNodes nodes, SiloRoutes routes, SiloNetwo
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    private const ConfigureAwaitOptions Quietly =
-        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
-
     /// <summary>Runs until it is cancelled, and never throws.</summary>
     /// <param name="findSilos">Returns the silos that may have a node.</param>
     /// <param name="learned">Called after each answer.</param>
@@ -19,7 +16,8 @@ internal sealed class RouteLearner(SiloNodes nodes, SiloRoutes routes, SiloNetwo
             // The silos that ask should not all choose the same one.
             Random.Shared.Shuffle(silos);
             foreach (SiloAddress silo in silos) await FollowAsync(silo, learned, stopping);
-            await Task.Delay(RetryPause, stopping).ConfigureAwait(Quietly);
+            await Task.Delay(RetryPause, stopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 
@@ -31,7 +29,8 @@ internal sealed class RouteLearner(SiloNodes nodes, SiloRoutes routes, SiloNetwo
         while (nodes.FormedStore is null && !stopping.IsCancellationRequested)
         {
             Task<StoreKnowledgeMessage?> call = network.WaitForKnowledgeAsync(silo, seen);
-            await ((Task)call).WaitAsync(stopping).ConfigureAwait(Quietly);
+            await ((Task)call).WaitAsync(stopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (!call.IsCompletedSuccessfully || await call is not { } message) return;
             routes.Learn(message, hasNewRanges: message.Routes.Version != seen);
             seen = message.Routes.Version;

@@ -38,7 +38,8 @@ internal sealed class CounterPlatform : IAsyncDisposable
     }
 
     /// <summary>Starts a silo, with the directory of its name, and waits until it is ready.</summary>
-    /// <param name="seedPort">Null for a port that is not listed.</param>
+    /// <param name="seedPort">Null for a silo that is not listed. It gets an address of its own, as on another host.
+    /// </param>
     public async Task StartAsync(string name, int? seedPort = null, params string[] settings)
     {
         var pod = new Pod(ReservedPorts.Next(), seedPort ?? ReservedPorts.Next());
@@ -48,7 +49,8 @@ internal sealed class CounterPlatform : IAsyncDisposable
             "Logging:Console:LogToStandardErrorThreshold=Trace", "Logging:LogLevel:Default=Warning",
             $"OrleansRaft:Name={name}", $"OrleansRaft:DataDirectory={DirectoryOf(name)}",
             $"OrleansRaft:Seeds={ReservedPorts.AsSeeds(Seeds)}", $"OrleansRaft:SiloPort={ReservedPorts.Next()}",
-            $"OrleansRaft:GatewayPort={ReservedPorts.Next()}", $"OrleansRaft:SeedPort={pod.SeedPort}", .. settings,
+            $"OrleansRaft:GatewayPort={ReservedPorts.Next()}", $"OrleansRaft:SeedPort={pod.SeedPort}",
+            $"OrleansRaft:Address={(seedPort is null ? "127.0.0.2" : "127.0.0.1")}", .. settings,
         ]);
         _pods[name] = pod;
         await RaftTestCluster.WaitAsync($"{name} is ready", async () =>
@@ -104,7 +106,7 @@ internal sealed class CounterPlatform : IAsyncDisposable
     /// <summary>Runs work on a client that lives only meanwhile.</summary>
     public async Task<T> AskAsync<T>(Func<IHost, Task<T>> work)
     {
-        IHost client = await _clients.ConnectAsync([.. _pods.Values.Select(pod => pod.SeedPort)]);
+        IHost client = await _clients.ConnectAsync(Seeds);
         T result = await work(client);
         await _clients.StopAsync(client);
         return result;
