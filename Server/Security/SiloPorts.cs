@@ -32,7 +32,7 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
         // A silo without access rules accepts tokens too, so that clients can be given tokens before the rules are
         // switched on.
         options.ConfigureGatewayInboundConnection(builder =>
-            builder.Use(next => connection => AdmitAsync(connection, next)));
+            builder.Use(next => connection => AdmitAsync(connection, admitted => RunAsync(admitted, next))));
     }
 
     /// <summary>
@@ -81,8 +81,28 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
     private static async Task RefuseAsync(ConnectionContext connection, string why)
     {
         await GatewayGreeting.WriteAsync(connection.Transport.Output, why);
-        await Task.WhenAny(Task.Delay(TimeSpan.FromSeconds(5), connection.ConnectionClosed));
+        await WaitForCloseAsync(connection);
     }
+
+    /// <summary>
+    /// Orleans writes its cluster id to a client of another cluster and then throws. Closing at once would discard the
+    /// id, which that client needs for its error message.
+    /// </summary>
+    private static async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        try
+        {
+            await next(connection);
+        }
+        catch (InvalidOperationException)
+        {
+            await WaitForCloseAsync(connection);
+            throw;
+        }
+    }
+
+    private static async Task WaitForCloseAsync(ConnectionContext connection) =>
+        await Task.WhenAny(Task.Delay(TimeSpan.FromSeconds(5), connection.ConnectionClosed));
 
     private static async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> read)
     {

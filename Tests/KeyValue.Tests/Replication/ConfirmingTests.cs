@@ -109,7 +109,7 @@ public class ConfirmingTests
         cluster.RunFor(Seconds(2));
 
         Assert.True(cluster.Nodes[node].Replaced.IsCompletedSuccessfully);
-        Assert.Contains("opened elsewhere", replica.StopReason);
+        Assert.Contains("another process has opened", replica.StopReason);
         Assert.Equal(GroupReplyStatus.Unavailable,
             cluster.Execute(replica, ReadOf("k", RequestKind.StaleRead)).Status);
     }
