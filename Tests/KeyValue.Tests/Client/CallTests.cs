@@ -154,7 +154,7 @@ public class CallTests
             if (!scan) await client.GetAsync(Bytes.Of("k"));
             else await foreach (KeyValueEntry _ in client.ScanAsync(default, default)) break;
         }));
-        Assert.Contains("does not own the keys", failure.Message);
+        Assert.Contains("moved to another group", failure.Message);
         Assert.InRange(cluster.Time.Now - start, Seconds(3), Seconds(3.1));
     }
 

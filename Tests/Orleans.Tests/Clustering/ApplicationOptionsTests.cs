@@ -66,7 +66,7 @@ public sealed class ApplicationOptionsTests
     [InlineData("alias:1,alias:2", "one of the ports that Seeds lists for this machine (1, 2)")]
     [InlineData("alias:11111", "a port other than SiloPort")]
     [InlineData("own.east,own.west", "a list that names this silo once")]
-    [InlineData("both", "a list of single machines")]
+    [InlineData("both,other", "a list of single machines")]
     public void An_ambiguous_seed_list_is_refused(string seeds, string rule) =>
         Assert.Contains(rule, Assert.Throws<OrleansConfigurationException>(() => Place(seeds, null)).Message);
 
