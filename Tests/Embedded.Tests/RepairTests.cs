@@ -44,7 +44,8 @@ public sealed class RepairTests : IAsyncLifetime
             .Count(replica => replica.Role == ReplicaRole.Voter) < 3) await Task.Delay(20, deadline.Token);
         Assert.Equal("OK\nnew\nkept\n", await RunAsync("kill node-3\nget a\nget b"));
         Assert.Matches(@"^(health node-[12] version=\d\S+ disk_free_bytes=\d+ disk_reserve_bytes=\d+ " +
-            @"slowest_flush_ms=\d+\.\d clock_offset_ms=0 certificate_end=\n){2}$", await RunAsync("status --health"));
+            @"slowest_flush_ms=\d+\.\d clock_offset_ms=0 certificate_end=" +
+            @"( memory_limit_bytes=\d+ memory_room_bytes=\d+)?\n){2}$", await RunAsync("status --health"));
     }
 
     private string FolderOf(string node) => Path.Combine(_temporary.Directory, node);

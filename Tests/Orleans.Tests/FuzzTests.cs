@@ -292,7 +292,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             said.Require("--address", settings.Network.Address, "127.0.0.1");
             said.Require("--listen-any", settings.Network.ListensOnAny, false);
             said.Require("--health-port", settings.Network.HealthPort, null);
-            said.Require("--stop-within", (long)settings.StopWithin.TotalSeconds, 5L);
+            said.Require("--stop-within", (long)settings.StopWithin.TotalSeconds, 15L);
             if (settings.Clustering.Database is not null) throw new FindingException("a database that nobody gave");
         }
     }

@@ -29,7 +29,7 @@ public sealed class SiloSettingsTests
         Assert.Equal((32 << 20, 32L << 20), (settings.Storage.LogSegmentBytes, settings.Storage.SnapshotLogBytes));
         Assert.True(settings.Storage.FlushToDisk);
         Assert.Equal((false, ""), (settings.Formation.Joins, settings.Zone));
-        Assert.Equal(new ControllerOptions(), settings.Controller);
+        Assert.Equal(new ControllerOptions { SelfRepair = new() }, settings.Controller);
         Assert.Equal(Path.Combine("./data", "membership.json"), settings.Clustering.Membership);
     }
 

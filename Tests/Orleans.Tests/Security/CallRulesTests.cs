@@ -38,7 +38,7 @@ public sealed class CallRulesTests
     public void Unlisted_kinds_of_request_and_the_meta_group_need_an_administrator()
     {
         byte[] put = Batch(OperationKind.Put);
-        Assert.Equal([0, 1, 2, 3, 5], Allowed(kind => CallRules.NamePrivileged(Group, (RequestKind)kind, put)));
+        Assert.Equal([0, 1, 2, 3, 5, 8], Allowed(kind => CallRules.NamePrivileged(Group, (RequestKind)kind, put)));
         Assert.Empty(Allowed(kind => CallRules.NamePrivileged(GroupId.Meta, (RequestKind)kind, put)));
         byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
         Assert.Equal([0], Allowed(id => CallRules.NamePrivileged(new((uint)id), RequestKind.Administer, list)));
