@@ -109,7 +109,7 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
 
         await _platform.StopAsync("s0", "s1", "s2", "s3");
         await Task.WhenAll(Enumerable.Range(0, 4).Select(number => _platform.StartAsync($"s{number}",
-            number < 3 ? _platform.Seeds[number] : null, "OrleansRaft:GoneAfter=15", "OrleansRaft:ForgetAfter=20")));
+            number < 3 ? _platform.Seeds[number] : null, "OrleansRaft:GoneAfter=45", "OrleansRaft:ForgetAfter=50")));
         Assert.Equal(before, await ReplicasAsync());
 
         await _platform.KillAsync("s1");
