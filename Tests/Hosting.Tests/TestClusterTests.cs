@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -61,7 +62,8 @@ public sealed class TestClusterTests
     {
         await using var factory = new WebApplicationFactory<ICounter>();
         HttpClient[] clients = await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => factory.WithWebHostBuilder(web =>
-            web.IsolateOrleansRaft().ConfigureServices(Application.Add))).Select(app => Task.Run(app.CreateClient)));
+            web.IsolateOrleansRaft().ConfigureServices(Application.Add).UseContentRoot(AppContext.BaseDirectory)))
+            .Select(app => Task.Run(app.CreateClient)));
         foreach (HttpClient client in clients)
         {
             using HttpResponseMessage response = await client.PostAsync("/counters/a", content: null);

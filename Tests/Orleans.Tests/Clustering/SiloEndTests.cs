@@ -29,7 +29,7 @@ public sealed class SiloEndTests : IAsyncLifetime
             entry.Status = SiloStatus.Dead;
             return await table.UpdateRowAsync(entry, etag, rows.Version.Next());
         });
-        await silo.ReachAsync(HealthStatus.Unhealthy);
+        await RaftTestCluster.WaitAsync("the silo is not live", () => silo.Get<OrleansRaftHealth>().WhyNotLive != null);
         Assert.Contains("dead", silo.Get<OrleansRaftHealth>().WhyNotLive);
         HealthReport live = await silo.Get<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("live"));
         Assert.All(live.Entries.Values, check => Assert.Equal(HealthStatus.Unhealthy, check.Status));
