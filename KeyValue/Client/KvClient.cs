@@ -12,11 +12,15 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     private readonly TimeProvider _time;
     private readonly long _startTimestamp;
+    /// <summary>As many as a varint of five bytes holds.</summary>
+    private const int OwnNumberBits = 35;
+
     private readonly ITimer _sweeper;
     private readonly Convoy? _writeConvoy;
     private readonly Convoy? _readConvoy;
     private readonly Lock _lock = new();
     private readonly Dictionary<(GroupId Group, RequestKind Kind), GroupLane> _lanes = [];
+    private readonly ulong _ownNumber;
     private SplitMix64 _random;
     private volatile StoreRoutes? _routes;
     private int _queued;
@@ -24,7 +28,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private volatile bool _disposed;
 
     /// <param name="scheduler">Where the client's own work runs.</param>
-    /// <param name="seed">Seeds the jitter of retries.</param>
+    /// <param name="seed">Seeds the jitter of retries and the numbers of writes. Clients need different ones.</param>
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem.</exception>
     public KvClient(IStoreConnection connection, TimeProvider time, TaskScheduler scheduler, KvClientOptions options,
         ulong seed)
@@ -37,6 +41,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         _time = time;
         _startTimestamp = time.GetTimestamp();
         _random = new SplitMix64(seed);
+        _ownNumber = new SplitMix64(~seed).Next() >> (64 - OwnNumberBits);
         _finisher = new TransactionFinisher(this, time);
         Coordinator = new TransactionCoordinator(this, _finisher);
         if (connection.IsRemote && options.Convoys) (_writeConvoy, _readConvoy) = (new Convoy(time), new Convoy(time));
@@ -44,6 +49,13 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     public KvClientOptions Options { get; }
+
+    /// <summary>
+    /// Where this client begins to count its writes and transactions. A client can outlive its cluster, and a new
+    /// cluster gives out the same session ids again, so two clients can come to share one. With numbers that lie far
+    /// apart, neither gets the other's answers. A connection that names no cluster ends with its store.
+    /// </summary>
+    internal ulong FirstNumber => _routes?.Cluster is { } cluster && cluster != Guid.Empty ? _ownNumber : 0;
 
     internal IStoreConnection Connection { get; }
 

@@ -66,7 +66,8 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         if (Volatile.Read(ref _firstSession) == 0)
             await SendEarlyStepAsync(deciding, TransactionStep.Forget(default, key.Span), mayWait: true, call);
         Identity identity;
-        lock (_lock) identity = new Identity(new TransactionId(_firstSession, ++_attempts), key, _abortCounter);
+        lock (_lock)
+            identity = new Identity(new TransactionId(_firstSession, client.FirstNumber + ++_attempts), key, _abortCounter);
 
         TransactionPart[] others = parts[1..];
         bool isPrepared = false;

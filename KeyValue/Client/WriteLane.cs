@@ -12,7 +12,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     private readonly CommandBatchWriter _writer = new();
     private SessionId? _session;
     private ulong _lastSequence;
-    private int _clustersReplaced;
+    private int _clustersReplaced = client.ClustersReplaced;
 
     // The lowest key that this group is known to have owned. A split never takes away a group's lowest key. So if
     // another group now owns this key, this group has been merged away.
@@ -140,7 +140,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
             if (answer.Status == AnswerStatus.SessionOpened)
             {
                 _session = answer.Session;
-                _lastSequence = 0;
+                _lastSequence = Client.FirstNumber;
                 Client.Coordinator.NoteSession(answer.Session);
                 return null;
             }
@@ -193,6 +193,8 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     refused++;
                     break;
                 case AnswerStatus.SequenceTooOld:
+                    // Only another client can have acknowledged this number; see KvClient.FirstNumber.
+                    if (operation.Session == _session) _session = null;
                     operation.Fail(new OutcomeUnknownException("The group no longer keeps the write's outcome; it may "
                         + "or may not be applied. Read before writing again."));
                     break;

@@ -13,6 +13,34 @@ public class ExactlyOnceTests
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 15).Select(seed => (ulong)seed)];
 
     [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public void A_client_that_outlived_its_cluster_never_gets_the_answers_of_another(ulong oldSeed, ulong newSeed)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions());
+        StoreRoutes routes = cluster.Run(() => cluster.GetRoutesAsync().AsTask())! with { Cluster = new(1, 1, 1, new byte[8]) };
+        WrappedConnection Connect() => new(cluster) { Routes = () => Task.FromResult<StoreRoutes?>(routes) };
+        var current = new KvClient(Connect(), cluster.Time, cluster.Scheduler, new(), newSeed);
+        WrappedConnection outdated = Connect();
+        var old = new KvClient(outdated, cluster.Time, cluster.Scheduler, new(), oldSeed);
+        // The lost cluster gave the old client the session that this one gives to the current client.
+        StoreCluster lost = StoreCluster.Start(new StoreClusterOptions());
+        outdated.Handle = (attempt, send) => attempt > 1 ? send()
+            : Task.FromResult(lost.Run(() => lost.ReplicaOn(lost.Leader()).ExecuteAsync(outdated.Requests[0])));
+        cluster.Put(current, "first", "1");
+
+        foreach (KvClient client in (KvClient[])[old, current, old, current])
+        {
+            string value = $"{cluster.Time.Now}";
+            Exception? failure = Record.Exception(() => cluster.Put(client, "key", value));
+            if (failure is OutcomeUnknownException) cluster.Put(client, "key", value);
+            else Assert.Null(failure);
+            Assert.Equal(value, cluster.Get(client, "key"));
+            cluster.RunFor(Seconds(0.1));
+        }
+    }
+
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void Lost_requests_and_replies_never_apply_an_append_twice(ulong seed)
     {
