@@ -7,6 +7,7 @@ namespace Orleans.Raft.Grains;
 internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings surroundings, ILogger logger)
 {
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SurveyPeriod = TimeSpan.FromSeconds(1);
 
     private volatile bool _mayForm;
     private volatile bool _hasFoundStore;
@@ -63,9 +64,15 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
     public Task RecordAsync(CancellationToken cancellationToken) =>
         LooksAround ? surroundings.RecordStoreAsync(cancellationToken) : Task.CompletedTask;
 
+    /// <summary>Keeps asking, because a silo with a store may come up while this one waits for the other founders.
+    /// </summary>
     private async Task SurveyAsync(CancellationToken cancellationToken)
     {
-        _hasFoundStore = await surroundings.HasStoreAsync(cancellationToken);
-        _mayForm = !_hasFoundStore;
+        while (!await surroundings.HasStoreAsync(cancellationToken))
+        {
+            _mayForm = true;
+            await Task.Delay(SurveyPeriod, cancellationToken);
+        }
+        (_mayForm, _hasFoundStore) = (false, true);
     }
 }

@@ -25,9 +25,6 @@ internal sealed class SiloSurroundings(SiloAddresses silos, SiloNetwork network,
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A silo that stays active for this long without an answer is taken to run no store at all.</summary>
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(15);
-
     public SiloVersions Versions => versions;
 
     public string? WhyNotSeated => seeds?.WhyNotSeated;
@@ -51,12 +48,12 @@ internal sealed class SiloSurroundings(SiloAddresses silos, SiloNetwork network,
     public async Task<bool> HasStoreAsync(CancellationToken cancellationToken)
     {
         if (seeds is not null && await InsistAsync(seeds.HasStoreAsync, cancellationToken)) return true;
-        long start = TimeProvider.System.GetTimestamp();
         while (true)
         {
             SiloViewMessage?[] views = await Task.WhenAll(Contacts().Select(network.GetViewAsync));
             if (views.Any(view => view is { Node: not null } or { HasStore: true })) return true;
-            if (!views.Contains(null) || TimeProvider.System.GetElapsedTime(start) > AnswerLimit) return false;
+            // A silo that does not answer may hold a store. It answers in the end, or Orleans declares it dead.
+            if (!views.Contains(null)) return false;
             await Task.Delay(RetryPause, cancellationToken);
         }
     }

@@ -42,15 +42,20 @@ internal sealed class SiloNetwork(
         {
             return await SiloAt(address).Transport.GetView(node.Value).WaitAsync(options.Value.FrameTimeout);
         }
-        // Any failure means the same here: there is no status.
+        // Whatever has failed, there is no status.
 #pragma warning disable CA1031
         catch (Exception failure)
 #pragma warning restore CA1031
         {
             NetworkLog.NoView(logger, node, failure.Message);
-            return null;
+            return RunsNoStore(failure) ? new SiloViewMessage(node.Value, null, []) : null;
         }
     }
+
+    /// <summary>Whether a silo has answered that it lacks our grain service, or even our types.</summary>
+    private static bool RunsNoStore(Exception failure) => failure is TypeLoadException
+        || (failure is OrleansMessageRejectionException
+            && failure.Message.Contains("not active on this silo", StringComparison.Ordinal));
 
     /// <summary>See <see cref="ISiloTransport.WaitForKnowledge"/>.</summary>
     public Task<StoreKnowledgeMessage?> WaitForKnowledgeAsync(SiloAddress silo, Guid seen) =>
