@@ -20,14 +20,20 @@ internal sealed partial class ClusterController
         lock (_lock) return ActiveRegistry() is { } registry ? Admission(registry).RefusalOf(joining, node.Now) : null;
     }
 
-    /// <summary>Whether this is the controller, and it knows a node of this name with another directory.</summary>
-    public bool KnowsOtherDisk(FormationNode asking)
+    /// <summary>
+    /// Whether this is the controller, and it has admitted another directory under the node's name. The answer makes a
+    /// user empty a directory, so a controller that may have been replaced never says yes.
+    /// </summary>
+    public async Task<bool> KnowsOtherDiskAsync(FormationNode asking)
     {
+        Term controller;
         lock (_lock)
         {
-            return ActiveRegistry()?.Nodes.GetValueOrDefault(asking.Name) is { } known
-                && known.Row.Store != asking.Store;
+            if (ActiveRegistry() is not { } registry || registry.Nodes.GetValueOrDefault(asking.Name) is not { } known
+                || known.Row.Store == asking.Store) return false;
+            controller = registry.Controller;
         }
+        return await WriteAsync(controller) && await IsStillAsync(controller);
     }
 
     private NodeAdmission Admission(MetaRegistry registry) =>

@@ -101,17 +101,22 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
         // A new node that got ready just before this one was last heard did not arrive to fill its place.
         bool hasSuccessor = arrival > 2 * options.ReportInterval;
         bool isAddressTaken = known.HasFlag(NodeSigns.AddressTaken);
+        bool cannotReturn = known.HasFlag(NodeSigns.Replaced);
+        bool hasStopped = node.StoppingFor is not null;
         TimeSpan afterStop = Shortest(repair.GoneAfterStop, placement.GoneAfter);
-        TimeSpan goneAfter = hasSuccessor || isAddressTaken || known.HasFlag(NodeSigns.Replaced) ? TimeSpan.Zero
-            : node.StoppingFor is null ? placement.GoneAfter
+        bool successorStartedFirst = hasStopped && arrival > -StartFirstPeriods * afterStop;
+
+        // Copying early costs little, so any sign of a replacement is enough.
+        TimeSpan goneAfter = hasSuccessor || isAddressTaken || cannotReturn ? TimeSpan.Zero
+            : !hasStopped ? placement.GoneAfter
             : faults.Has(FaultPoint.StoppedNodeAwaitedForEver) ? TimeSpan.MaxValue
             : afterStop;
-        bool wasStartedFirst = node.StoppingFor is not null && arrival > -StartFirstPeriods * afterStop;
+        // Forgetting makes the node's directory useless, so it takes two signs, or one and a wait. Null is never.
         TimeSpan? forgetAfter = known.HasFlag(NodeSigns.StillNeeded) ? null
-            : known.HasFlag(NodeSigns.Replaced) ? TimeSpan.Zero
+            : cannotReturn ? TimeSpan.Zero
             : repair.ForgetAfter is not { } longest ? null
             : hasSuccessor && isAddressTaken ? TimeSpan.Zero
-            : hasSuccessor || wasStartedFirst ? Shortest(repair.GoneAfterStop, longest)
+            : hasSuccessor || successorStartedFirst ? Shortest(repair.GoneAfterStop, longest)
             : longest;
         // A new controller takes a node that has not reported yet for unheard, so its liveness must have ceased too.
         return node.IsUnheard ? node with { GoneAfter = goneAfter, ForgetAfter = forgetAfter } : node;

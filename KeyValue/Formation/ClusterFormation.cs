@@ -226,8 +226,8 @@ internal sealed class ClusterFormation(
     private void HandleTold(FolderTold told)
     {
         // Only a directory that was admitted once announces itself.
-        if (host.KnowsOtherDisk(new FormationNode(told.From, told.Store)))
-            Send(told.From, new FormationDelayed(self, storage.StoreId, told.Store, "", IsFinal: true).Encode());
+        host.IfKnowsOtherDisk(new FormationNode(told.From, told.Store), () =>
+            Send(told.From, new FormationDelayed(self, storage.StoreId, told.Store, "", IsFinal: true).Encode()));
         folders.Receive(told);
     }
 

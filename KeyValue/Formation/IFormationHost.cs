@@ -22,6 +22,8 @@ internal interface IFormationHost
     /// <summary>Why a node that asks to join must wait; null if this node knows no reason.</summary>
     string? WhyNotAdmitted(FormationNode joining);
 
-    /// <summary>Whether this node is the controller, and has admitted another directory under that name.</summary>
-    bool KnowsOtherDisk(FormationNode node);
+    /// <summary>
+    /// Runs the action later, if this node is the controller and has admitted another directory under that name.
+    /// </summary>
+    void IfKnowsOtherDisk(FormationNode node, Action action);
 }

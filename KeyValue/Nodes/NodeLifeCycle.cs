@@ -54,7 +54,9 @@ internal sealed class NodeLifeCycle
         get
         {
             if (!HasMetaMajority()) return "g0, which repairs the other groups, has no majority that this node hears";
-            lock (_lock) return IsUnanswered ? null : _whyNotRedundant;
+            // An older controller sends no outlooks.
+            string? unanswered = HasOlderController() ? null : "the controller, which repairs groups, does not answer";
+            lock (_lock) return IsUnanswered ? unanswered : _whyNotRedundant;
         }
     }
 

@@ -57,5 +57,8 @@ public sealed partial class StoreNode : IFormationHost
         _ => _control.Controller.WhyNotAdmitted(joining),
     };
 
-    bool IFormationHost.KnowsOtherDisk(FormationNode node) => _control?.Controller.KnowsOtherDisk(node) == true;
+    void IFormationHost.IfKnowsOtherDisk(FormationNode node, Action action) => _control?.Start(async () =>
+    {
+        if (await _control.Controller.KnowsOtherDiskAsync(node)) action();
+    });
 }

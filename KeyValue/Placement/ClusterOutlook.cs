@@ -81,7 +81,7 @@ internal sealed class ClusterOutlook
         _ => false,
     };
 
-    /// <summary>A group is not short of more replicas than its cluster has ever had nodes.</summary>
+    /// <summary>Whether a group has too few voters. A cluster of two nodes needs only two.</summary>
     private bool IsShort(ModelGroup group) =>
         PlacementRound.Voters(group).Length < Math.Min(_round.Options.ReplicaCount, _model.Nodes.Count);
 

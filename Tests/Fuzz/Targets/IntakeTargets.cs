@@ -208,5 +208,7 @@ file sealed class LoneHost : IFormationHost
 
     public string? WhyNotAdmitted(FormationNode joining) => null;
 
-    public bool KnowsOtherDisk(FormationNode node) => false;
+    public void IfKnowsOtherDisk(FormationNode node, Action action)
+    {
+    }
 }

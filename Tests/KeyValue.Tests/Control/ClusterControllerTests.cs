@@ -29,6 +29,16 @@ public sealed class ClusterControllerTests
     }
 
     [Fact]
+    public async Task A_controller_that_was_replaced_unnoticed_calls_no_directory_outdated()
+    {
+        TakeOver();
+        var other = new FormationNode(new("node-2"), FakeControlNode.Store(9));
+        Assert.True(await _controller.KnowsOtherDiskAsync(other));
+        _node.IsReplaced = true;
+        Assert.False(await _controller.KnowsOtherDiskAsync(other));
+    }
+
+    [Fact]
     public async Task A_request_is_refused_without_a_controller_and_unknown_if_it_may_have_been_applied()
     {
         _node.MetaTerm = new Term(3);
