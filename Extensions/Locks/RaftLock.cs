@@ -83,7 +83,7 @@ public sealed class RaftLock : IDistributedLock
         }
     }
 
-    /// <summary>No caller of this is an async method, so that a bad timeout throws at the call.</summary>
+    /// <summary>Call this outside async methods, so that a bad timeout throws at once, not from the task.</summary>
     private static TimeSpan Check(TimeSpan timeout)
     {
         if (timeout != Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);

@@ -106,7 +106,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         try
         {
             Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
-            _starting.EndIfServing();
+            _starting.EndIfServing(now);
             MemoryUse use = Use(replicas);
             MemoryBudget? budget = _budget = Measure(use);
             long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
@@ -117,9 +117,11 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             long logRoom = (logLimit * 3 / 4) - use.LogBytes;
             bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas);
             long room = budget?.RoomBytes ?? long.MaxValue;
-            bool mustWait = shrinks && use.LogBytes - logLimit > Math.Clamp(room, logLimit / 4, logLimit);
+            // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
+            long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit);
+            bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + allowedExcess;
             _measureAt = now + SpaceGuard.TimeToFill(Math.Min(room, logRoom));
-            Change(mustWait && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
+            Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
         }
         finally
         {

@@ -9,24 +9,34 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class StartingMemory(StoreNode node)
 {
+    /// <summary>A replica applies its log only when it has a leader. One that finds none must not keep the node
+    /// starting for ever.</summary>
+    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(30);
+
     private readonly Lock _lock = new();
 
     // For each replica, the size of its state so far, and the share of its snapshot that has been read.
     private readonly Dictionary<GroupId, (long Bytes, double Share)> _loaded = [];
     private long _loadedBytes;
+    private TimeSpan? _openAt;
     private volatile bool _isOver;
     private volatile string? _failure;
 
-    /// <summary>Whether every replica has been open and has known a leader.</summary>
+    /// <summary>Whether every replica has been open, and has known a leader or waited long for one.</summary>
     public bool IsOver => _isOver;
 
     /// <summary>Why the node cannot start; null if nothing shows that.</summary>
     public string? Failure => _failure;
 
-    public void EndIfServing()
+    /// <summary>Only one thread at a time may call this.</summary>
+    public void EndIfServing(TimeSpan now)
     {
-        if (!_isOver && _failure is null)
-            _isOver = node.OwnGroups.All(group => node.Find(group) is { Leader: not null } or { StopReason: not null });
+        if (_isOver || _failure is not null) return;
+        Replica?[] replicas = [.. node.OwnGroups.Select(node.Find)];
+        if (replicas.Contains(null)) return;
+        _openAt ??= now;
+        _isOver = now - _openAt > LeaderPatience
+            || replicas.All(replica => replica is { Leader: not null } or { StopReason: not null });
     }
 
     public void Note(GroupId group, long bytes, double share)

@@ -74,6 +74,10 @@ internal sealed class SnapshotReceiver(Replica replica)
     {
         // Clear the problem if the replica has caught up without the snapshot that it could not write.
         if (_trouble.Problem is not null && replica.Core.CommitIndex >= _trouble.Last.Index) _trouble.Forget();
+        // No further chunk of such a transfer is taken, and its memory must not keep other transfers waiting.
+        if (_receiving is { State: null } receiving
+            && (receiving.Term != replica.Core.Term || receiving.Snapshot.Index <= replica.Core.CommitIndex))
+            End(receiving);
     }
 
     public void Stop()

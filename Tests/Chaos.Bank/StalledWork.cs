@@ -53,7 +53,7 @@ internal sealed class StalledWork(Round round)
     // Thread.Sleep, because the pool would add threads faster for a thread that waits for a task.
     private static void Block()
     {
-        while (s_holds) Thread.Sleep(1);
+        while (s_holds) Thread.Sleep(50);
     }
 
     private Task TransferOnceAsync(int pair) =>

@@ -70,6 +70,21 @@ public sealed class FullMemoryTests
     }
 
     [Fact]
+    public void A_replica_without_a_leader_does_not_keep_its_node_starting()
+    {
+        foreach (NodeName node in _cluster.Names) _cluster.CrashNode(node);
+        _cluster.StartNode(Small);
+        _cluster.StartNode(_cluster.Names[0]);
+        _cluster.Network.Filter = (_, _, frame) => Replication.SnapshotTransferTests.Find<RaftMessage>(frame) is null;
+        _cluster.RunFor(Seconds(10));
+        Assert.True(_cluster.Nodes[Small].Space.Memory.IsStarting);
+
+        _cluster.RunFor(Seconds(30));
+
+        Assert.False(_cluster.Nodes[Small].Space.Memory.IsStarting);
+    }
+
+    [Fact]
     public void A_node_whose_data_no_longer_fits_says_how_much_it_needs_and_starts_with_that()
     {
         int count = Fill();

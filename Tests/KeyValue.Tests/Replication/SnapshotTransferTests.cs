@@ -217,6 +217,7 @@ public class SnapshotTransferTests
         cluster.RunUntil(() => receiver.Status.Term == sender.Status.Term && receiver.Leader == leader, Seconds(30),
             "the receiver knows the new term");
 
+        cluster.RunUntil(() => receiver.Snapshots.Receiver.IsIdle, Seconds(5), "the transfer has ended");
         wantedOffsets.Clear();
         receiver.Deliver(sender.Id, late);
         cluster.RunFor(Seconds(0.1));
