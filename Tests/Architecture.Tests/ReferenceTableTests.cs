@@ -24,6 +24,7 @@ public class ReferenceTableTests
         ["Silo"] = ["Server", "Grains", "Storage", "Storage.PostgreSql", "CommandLine", "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
         ["Testing.Library"] = ["Server", "Client.Library", "Microsoft.Orleans.TestingHost"],
+        ["Aspire.Library"] = [],
         ["Client"] = ["Client.Library", "Shell", "CommandLine"],
         ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Seeds", "Extensions", "Microsoft.Orleans.Client",
             "Microsoft.Orleans.Clustering.AdoNet", "Npgsql"],
