@@ -125,6 +125,20 @@ public sealed class ApplicationSiloTests : IAsyncLifetime
                 .UseLocalhostClustering(port, ReservedPorts.Next(), new IPEndPoint(IPAddress.Loopback, primary)));
     }
 
+    [Fact]
+    public async Task A_store_forms_beside_a_silo_that_runs_none()
+    {
+        var primary = new IPEndPoint(IPAddress.Loopback, ReservedPorts.Next());
+        await _silos.StartAsync("plain",
+            parts: builder => builder.UseLocalhostClustering(primary.Port, ReservedPorts.Next(), primary));
+
+        IHost silo = await _silos.StartAsync("a", options => options.Name = options.Nodes = "a",
+            builder => builder.AddOrleansRaftGrainStorageAsDefault()
+                .UseLocalhostClustering(ReservedPorts.Next(), ReservedPorts.Next(), primary));
+
+        await silo.ReachAsync(HealthStatus.Healthy);
+    }
+
     private static async Task RefusedAsync(string reason, Task starting) =>
         Assert.Contains(reason, (await Assert.ThrowsAnyAsync<Exception>(() => starting)).Message);
 }
