@@ -1,9 +1,10 @@
 using Aspire.Hosting.Orleans;
+using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.AspireHosting;
 
 /// <summary>The folder of one Orleans service, which holds a data directory for each of its silos.</summary>
-internal sealed class ClusterDirectory
+internal sealed partial class ClusterDirectory
 {
     private const string Setting = "OrleansRaft:DataDirectory";
 
@@ -11,6 +12,11 @@ internal sealed class ClusterDirectory
     /// The .NET SDK leaves folders that begin with a dot out of every project. Each silo keeps its files out of git.
     /// </summary>
     private const string DefaultRoot = ".orleans-raft";
+
+    /// <summary>Aspire kills a process that has not stopped after about 15 seconds.</summary>
+    private static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(100);
 
     private readonly string _path;
 
@@ -38,4 +44,39 @@ internal sealed class ClusterDirectory
             throw new InvalidOperationException($"{_path} holds the data of silos that this AppHost does not run: "
                 + $"{string.Join(", ", others)}. Add them again, or delete that directory to begin with no data.");
     }
+
+    /// <summary>
+    /// An AppHost ends before its silos have stopped. A silo of the next run would find its directory locked, and exit.
+    /// </summary>
+    public async Task WaitUntilUnusedAsync(TimeProvider time, ILogger logger, CancellationToken cancellationToken)
+    {
+        if (!Directory.Exists(_path)) return;
+        // A silo locks one such file for its store, and one for its seed.
+        string[] locks = Directory.GetFiles(_path, "lock", SearchOption.AllDirectories);
+        long start = time.GetTimestamp();
+        for (bool isFirst = true; locks.Select(WhyLocked).FirstOrDefault(why => why is not null) is { } why; isFirst = false)
+        {
+            if (isFirst) LogWaiting(logger, _path);
+            if (time.GetElapsedTime(start) > StopLimit)
+                throw new InvalidOperationException($"Running silos still use {_path}. Stop the other AppHost, or give "
+                    + $"this one its own {Setting}.", why);
+            await Task.Delay(CheckPeriod, time, cancellationToken);
+        }
+    }
+
+    private static IOException? WhyLocked(string file)
+    {
+        try
+        {
+            File.OpenHandle(file, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
+            return null;
+        }
+        catch (IOException failure)
+        {
+            return failure is FileNotFoundException or DirectoryNotFoundException ? null : failure;
+        }
+    }
+
+    [LoggerMessage(1, LogLevel.Information, "The AppHost waits for the silos of an earlier run to stop using {Directory}.")]
+    private static partial void LogWaiting(ILogger logger, string directory);
 }

@@ -2,6 +2,8 @@ using System.Net;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Orleans;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.AspireHosting;
 
@@ -30,7 +32,7 @@ internal sealed class LocalCluster(OrleansService orleans) : IProviderConfigurat
 
     /// <summary>Runs before the AppHost starts. The settings that it adds override all earlier ones.</summary>
     /// <exception cref="InvalidOperationException">The cluster could not run as the AppHost describes it.</exception>
-    public void Complete()
+    public async Task CompleteAsync(IServiceProvider services, CancellationToken cancellationToken)
     {
         if (orleans.Clustering != this) throw RefuseOtherClustering(orleans);
         // A test may have removed resources from the AppHost.
@@ -40,6 +42,8 @@ internal sealed class LocalCluster(OrleansService orleans) : IProviderConfigurat
         Check(members, silos);
         var directory = new ClusterDirectory(orleans);
         directory.RefuseOtherSilos(silos.Select(silo => silo.Name));
+        await directory.WaitUntilUnusedAsync(services.GetService<TimeProvider>() ?? TimeProvider.System,
+            services.GetRequiredService<ILogger<ClusterDirectory>>(), cancellationToken);
         foreach (IResourceWithEndpoints silo in silos) CompleteSilo(silo, directory.Of(silo.Name));
         ReferenceExpression seeds = ListSeeds(silos);
         foreach (IResourceWithEnvironment member in members)

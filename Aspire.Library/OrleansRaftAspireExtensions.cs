@@ -54,11 +54,7 @@ public static class OrleansRaftAspireExtensions
         if (orleans.Clustering is not null) throw LocalCluster.RefuseOtherClustering(orleans);
         var cluster = new LocalCluster(orleans);
         orleans.Clustering = cluster;
-        orleans.Builder.Eventing.Subscribe<BeforeStartEvent>((_, _) =>
-        {
-            cluster.Complete();
-            return Task.CompletedTask;
-        });
+        orleans.Builder.Eventing.Subscribe<BeforeStartEvent>((start, token) => cluster.CompleteAsync(start.Services, token));
         orleans.Reminders ??= RaftProvider.Instance;
         AddIfMissing(orleans.GrainStorage, "Default");
         AddIfMissing(orleans.GrainStorage, "PubSubStore");

@@ -77,6 +77,28 @@ public sealed class AppHostTests : IDisposable
     }
 
     [Fact]
+    public async Task The_start_waits_for_the_silos_of_an_earlier_run_to_stop()
+    {
+        using FileStream held = HoldSilosLock();
+        _builder.Services.AddSingleton<TimeProvider>(new ImpatientClock(passed =>
+        {
+            if (passed > TimeSpan.FromSeconds(20)) held.Dispose();
+        }));
+        _orleans.AddOrleansRaftSilos<Projects.Counter>("silo");
+        await PrepareStartAsync();
+        Assert.False(held.CanRead);
+    }
+
+    [Fact]
+    public async Task A_directory_that_another_AppHost_keeps_using_is_refused()
+    {
+        using FileStream held = HoldSilosLock();
+        _builder.Services.AddSingleton<TimeProvider>(new ImpatientClock(_ => { }));
+        _orleans.AddOrleansRaftSilos<Projects.Counter>("silo");
+        await AssertRefusedAsync("Running silos still use");
+    }
+
+    [Fact]
     public Task Replicas_of_a_silo_are_refused()
     {
         _orleans.AddOrleansRaftSilos<Projects.Counter>("silo")[0].WithReplicas(3);
@@ -123,6 +145,12 @@ public sealed class AppHostTests : IDisposable
             DisableDashboard = true,
         });
 
+    private FileStream HoldSilosLock()
+    {
+        string store = Directory.CreateDirectory(Path.Combine(_directory, ".orleans-raft/shop/silo-1/store")).FullName;
+        return new FileStream(Path.Combine(store, "lock"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
+    }
+
     /// <summary>Takes the step of an AppHost's start that comes before any process is started.</summary>
     private async Task PrepareStartAsync()
     {
@@ -144,6 +172,22 @@ public sealed class AppHostTests : IDisposable
         return context.EnvironmentVariables.ToDictionary(setting => setting.Key,
             setting => (setting.Value as IManifestExpressionProvider)?.ValueExpression ?? $"{setting.Value}",
             StringComparer.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Whenever a timer is set, ten seconds pass and the timer fires.</summary>
+    private sealed class ImpatientClock(Action<TimeSpan> advanced) : TimeProvider
+    {
+        private TimeSpan _passed;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _passed.Ticks;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            advanced(_passed += TimeSpan.FromSeconds(10));
+            return base.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
     }
 
     private sealed class ProjectWithPort : IProjectMetadata
