@@ -25,6 +25,7 @@ internal static class ProviderServices
         builder.Configure<ExceptionSerializationOptions>(
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));
         builder.Services.TryAddSingleton(services => new RecordStore(services.GetStore()));
+        builder.Services.TryAddSingleton<OwnDeath>();
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
         return builder.Services.AddHostedService<ChunkSweeper>();
     }

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each grain state as a record. The ETag is the record's version.</summary>
 internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, OrleansRaftGrainStorageOptions options,
-    IActivatorProvider activators, IGrainContextAccessor contexts) : IGrainStorage
+    IActivatorProvider activators, IGrainContextAccessor contexts, OwnDeath death) : IGrainStorage
 {
     // Orleans passes the same IGrainState object in all calls for one state of one activation.
     private readonly ConditionalWeakTable<object, OwnedState> _owners = [];
@@ -67,7 +67,7 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
     private T Create<T>() => activators.GetActivator<T>().Create();
 
     private OwnedState Own(object grainState, StateRecord state) => _owners.GetValue(grainState,
-        _ => new OwnedState(new StateOwner(records, state, keys.Of(state.Grain, state.Name), contexts.GrainContext)));
+        _ => new(new StateOwner(records, death, state, keys.Of(state.Grain, state.Name), contexts.GrainContext)));
 
     private static long LastSequenceIdOf<TState>(TransactionalStateRecord<TState> record) where TState : class, new() =>
         record.PendingStates is [.., var last] ? last.SequenceId : record.CommittedSequenceId;

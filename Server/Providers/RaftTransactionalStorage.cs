@@ -6,8 +6,8 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Creates the storage of each transactional state.</summary>
-internal sealed class RaftTransactionalStorageFactory(
-    RecordStore records, GrainKeys keys, OrleansRaftTransactionalStateOptions options, Serializer serializer)
+internal sealed class RaftTransactionalStorageFactory(RecordStore records, GrainKeys keys,
+    OrleansRaftTransactionalStateOptions options, Serializer serializer, OwnDeath death)
     : ITransactionalStateStorageFactory
 {
     public ITransactionalStateStorage<TState> Create<TState>(string stateName, IGrainContext context)
@@ -17,7 +17,7 @@ internal sealed class RaftTransactionalStorageFactory(
         where TState : class, new()
     {
         byte[] key = keys.Of(state.Grain, state.Name);
-        var owner = new StateOwner(records, state, key, activation);
+        var owner = new StateOwner(records, death, state, key, activation);
         return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer);
     }
 }

@@ -10,7 +10,8 @@ namespace Orleans.Raft.Server;
 /// silo nor from a write of this activation that got no answer. So every load gives the record a new version.
 /// </remarks>
 /// <param name="activation">Is deactivated once another activation has taken the state.</param>
-internal sealed class StateOwner(RecordStore records, StateRecord state, byte[] key, IGrainContext? activation)
+internal sealed class StateOwner(
+    RecordStore records, OwnDeath death, StateRecord state, byte[] key, IGrainContext? activation)
 {
     // An earlier activation that still runs can write between the read and the fence.
     private const int MaxAttempts = 20;
@@ -29,7 +30,8 @@ internal sealed class StateOwner(RecordStore records, StateRecord state, byte[] 
             StoredRecord? read = await records.ReadAsync(key, token);
             // A replaced activation must not take the state back. Its successor would go on cancelling the
             // transactions that it does not know, while this one commits them.
-            if (_hasLoaded && !IsOwn(read)) break;
+            // At the first load, the last writer can be a successor only if this silo has been declared dead.
+            if (_hasLoaded ? !IsOwn(read) : read is not null && await death.IsDeclaredAsync(token)) break;
             if (await records.FenceAsync(key, read, NextStamp(), token) is not { } fenced) continue;
             _hasLoaded = true;
             return fenced;

@@ -109,6 +109,20 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         Assert.False((await delayed!.CommitAsync()).Committed);
     }
 
+    [Fact]
+    public async Task A_dead_silo_cannot_take_the_state_from_its_successor_at_its_first_load()
+    {
+        ITransactionalStateStorage<Balance> next = Open();
+        string? etag = (await next.Load()).ETag;
+        // The membership table does not list this silo.
+        var death = new OwnDeath(new LostSilo(), cluster.Services.GetRequiredService<IMembershipTable>());
+        ITransactionalStateStorage<Balance> late = Open(new InterceptedStore(cluster.Store), death);
+
+        await Assert.ThrowsAsync<InconsistentStateException>(late.Load);
+
+        await next.Store(etag, new(), [Step(1, 10)], 1, null);
+    }
+
     [Theory]
     [InlineData(10)]
     [InlineData(3000)]
@@ -118,7 +132,8 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         (byte[] key, byte[] value) = (ProviderKeys.Encode(NewName()), RandomBytes(bytes));
         await records.WriteAsync(key, value, default, default);
         StoredRecord before = (await records.ReadAsync(key, default))!;
-        StoredRecord fenced = await new StateOwner(records, _state, key, activation: null).LoadAsync(default);
+        OwnDeath death = cluster.Services.GetRequiredService<OwnDeath>();
+        StoredRecord fenced = await new StateOwner(records, death, _state, key, activation: null).LoadAsync(default);
         StoredRecord after = (await records.ReadAsync(key, default))!;
         Assert.Equal((fenced.Version, before.Head.Value.Length), (after.Version, after.Head.Value.Length));
         Assert.NotEqual(before.Head.Value.ToArray(), after.Head.Value.ToArray());
@@ -139,8 +154,22 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         ((RaftTransactionalStorageFactory)cluster.Services.GetRequiredService<ITransactionalStateStorageFactory>())
         .Create<Balance>(_state);
 
-    private ITransactionalStateStorage<Balance> Open(InterceptedStore store) =>
+    private ITransactionalStateStorage<Balance> Open(InterceptedStore store, OwnDeath? death = null) =>
         ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(cluster.Services, new RecordStore(store),
             new GrainKeys("transactional", cluster.Services.GetCluster().ServiceId, "Default"),
-            cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default")).Create<Balance>(_state);
+            cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default"),
+            death ?? cluster.Services.GetRequiredService<OwnDeath>()).Create<Balance>(_state);
+
+    private sealed class LostSilo : ILocalSiloDetails
+    {
+        public string Name => "lost";
+
+        public string ClusterId => "";
+
+        public string DnsHostName => "";
+
+        public SiloAddress SiloAddress { get; } = SiloAddress.New(System.Net.IPAddress.Loopback, 1, 1);
+
+        public SiloAddress GatewayAddress => SiloAddress;
+    }
 }
