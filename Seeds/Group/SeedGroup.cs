@@ -67,9 +67,11 @@ internal sealed class SeedGroup : IAsyncDisposable
 
     /// <summary>
     /// False if this seed is its group's only member and has not yet heard from every listed seed. It must wait for
-    /// them, because another seed may also have formed a group on its own.
+    /// them, because another seed may also have formed a group on its own. A shared name may have addresses at which
+    /// no seed will ever run, so those need only have been tried.
     /// </summary>
-    private bool HasHeardEnough => _node?.Record?.Members.Count != 1 || Links.Listed.All(l => l.Contact is not null);
+    private bool HasHeardEnough => _node?.Record?.Members.Count != 1
+        || Links.Listed.All(link => link.Contact is not null || (Links.Shared is not null && link.Tried.IsCompleted));
 
     /// <summary>The silos that formed the group; null unless this silo was one of them and still has the same
     /// directory.</summary>
@@ -149,8 +151,10 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Lets the group forget the seeds of silos that the store has forgotten.</summary>
     public void ForgetWith(Func<string, bool> isForgotten) => _node?.IsForgotten = isForgotten;
 
-    /// <summary>Whether a silo has a replica of the table, even if it does not answer.</summary>
-    public bool HasReplicaOn(string silo) => Links.Members.Any(seed =>
+    /// <summary>
+    /// Whether a silo has a replica of the table, even if it does not answer. While the table has no leader, any silo may.
+    /// </summary>
+    public bool HasReplicaOn(string silo) => Links.Holders.Count == 0 || Links.Members.Any(seed =>
         (seed.Hello.Replicas ?? seed.Hello.Members).Any(node => SeedNames.SiloOf(node) == silo));
 
     public Task HandOverAsync() => _node?.HandOverAsync() ?? Task.CompletedTask;
@@ -181,7 +185,8 @@ internal sealed class SeedGroup : IAsyncDisposable
         SeedContact?[] listed = [.. Links.Listed.Select(link => link.Contact)];
         if (!listed.All(seed => seed is { Hello.Group: null } && Links.WhyForeign(seed.Hello) is null)) return null;
         // Seeds that are not listed may hold the table. They keep calling the listed addresses.
-        if (Links.KnowsGroup || TimeProvider.System.GetElapsedTime(started) < _own!.ListenFirst) return null;
+        TimeSpan listened = TimeProvider.System.GetElapsedTime(Math.Max(started, Links.LastFoundAt));
+        if (Links.KnowsGroup || listened < _own!.ListenFirst) return null;
         string[]? founders = Links.Shared is null
             ? [.. listed.Select(seed => seed!.Node).Distinct()]
             : await node.Agreement.AgreeAsync();

@@ -13,10 +13,12 @@ namespace Orleans.Raft.Seeds;
 internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds, bool keepsGroup,
     ClusterTls? tls = null) : INetwork, IAsyncDisposable
 {
+    /// <summary>How often a running seed looks for new addresses behind a shared name.</summary>
+    public static readonly TimeSpan ResolvePeriod = TimeSpan.FromSeconds(5);
+
     private const int MaxLearned = 256;
 
     private static readonly TimeSpan QuickResolvePeriod = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan ResolvePeriod = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -28,6 +30,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
 
     // The links to the addresses behind the shared name. The array is never modified, only replaced.
     private volatile SeedLink[] _found = [];
+    private long _lastFoundAt;
 
     public string ClusterId => clusterId;
 
@@ -44,6 +47,9 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
 
     /// <summary>Whether the shared name has any address.</summary>
     public bool IsResolved => _found.Length > 0;
+
+    /// <summary>The timestamp at which the shared name last showed a new address; 0 if it never did.</summary>
+    public long LastFoundAt => Volatile.Read(ref _lastFoundAt);
 
     /// <summary>Whether any seed has said that a group exists, even one that does not answer now.</summary>
     public bool KnowsGroup
@@ -173,19 +179,25 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
     {
         while (!_stopping.IsCancellationRequested)
         {
-            HostAddress[] addresses = shared.Find();
-            lock (_lock)
-            {
-                if (_stopping.IsCancellationRequested) return;
-                // A seed that has left the name may still hold the table. It is then learned from the others.
-                foreach (SeedLink gone in _found.Where(link => !addresses.Contains(link.Address))) gone.End();
-                SeedLink[] added = [.. addresses.Except(_found.Select(link => link.Address)).Take(MaxLearned)
-                    .Select(address => new SeedLink(address, tls))];
-                _found = [.. _found.Where(link => addresses.Contains(link.Address)), .. added];
-                _runs.RemoveAll(run => run.IsCompletedSuccessfully);
-                foreach (SeedLink link in added) Run(link);
-            }
+            // A failure of DNS looks like an empty answer, and must not end links that work.
+            if (shared.Find() is { Length: > 0 } addresses) Follow(addresses);
             await Task.WhenAny(Task.Delay(Holders.Count == 0 ? QuickResolvePeriod : ResolvePeriod, _stopping.Token));
+        }
+    }
+
+    private void Follow(HostAddress[] addresses)
+    {
+        lock (_lock)
+        {
+            if (_stopping.IsCancellationRequested) return;
+            // A seed that has left the name may still hold the table. It is then learned from the others.
+            foreach (SeedLink gone in _found.Where(link => !addresses.Contains(link.Address))) gone.End();
+            SeedLink[] added = [.. addresses.Except(_found.Select(link => link.Address)).Take(MaxLearned)
+                .Select(address => new SeedLink(address, tls))];
+            if (added.Length > 0) Volatile.Write(ref _lastFoundAt, TimeProvider.System.GetTimestamp());
+            _found = [.. _found.Where(link => addresses.Contains(link.Address)), .. added];
+            _runs.RemoveAll(run => run.IsCompletedSuccessfully);
+            foreach (SeedLink link in added) Run(link);
         }
     }
 

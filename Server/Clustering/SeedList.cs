@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, Func<string, IPAddress[]> resolve,
     LocalMachine? machine = null)
 {
-    /// <summary>A running seed calls each listed address every second.</summary>
+    /// <summary>A running seed calls each address every second, once it knows the address.</summary>
     private static readonly TimeSpan ListenFirst = TimeSpan.FromSeconds(1.5);
 
     private readonly LocalMachine _machine = machine ?? new();
@@ -99,7 +99,9 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
             name, directory, new IPEndPoint(listens, port), new HostAddress(advertised.ToString(), port), Replicas)
         {
             FirstSilos = options.FirstSilos,
-            ListenFirst = seeds.Length == 0 ? TimeSpan.Zero : ListenFirst,
+            ListenFirst = seeds.Length == 0 ? TimeSpan.Zero
+                : isShared ? SeedLinks.ResolvePeriod + ListenFirst
+                : ListenFirst,
         };
         return (seeds.Length == 0 || isShared ? [self]
             : [.. seeds.Select(s => here.Contains(s) ? self with { Port = s.Port } : s)], own);

@@ -79,6 +79,35 @@ public sealed class SharedNameTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_lone_seed_starts_again_although_nobody_answers_at_another_address_of_its_name()
+    {
+        SeedGroup first = await TestSeeds.StartAsync(_seeds.CreateBehindName(1, _port, firstSilos: 1, () => [1]));
+        await _seeds.Connect(first.Links).PutAsync("key", "old");
+        await first.DisposeAsync();
+
+        SeedGroup again = await TestSeeds.StartAsync(_seeds.CreateBehindName(1, _port, firstSilos: null, () => [1, 2]));
+
+        Assert.Equal("old", await _seeds.Connect(again.Links).GetTextAsync("key"));
+    }
+
+    [Fact]
+    public async Task A_failure_of_DNS_ends_no_link_and_a_seed_without_a_table_lets_no_silo_be_forgotten()
+    {
+        int asked = 0;
+        SeedGroup seed = _seeds.CreateBehindName(1, _port, firstSilos: 2,
+            () => Interlocked.Increment(ref asked) == 1 ? [2] : []);
+        using var waiting = new CancellationTokenSource();
+        Task starting = seed.StartAsync(waiting.Token);
+
+        await RaftTestCluster.WaitAsync("the name has failed to resolve", () => Volatile.Read(ref asked) > 2);
+
+        Assert.True(seed.Links.IsResolved);
+        Assert.True(seed.HasReplicaOn("s2"));
+        await waiting.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
+    }
+
+    [Fact]
     public async Task A_seed_keeps_its_promise_across_a_restart()
     {
         Directory.CreateDirectory(_seeds.DirectoryOf("s1"));
