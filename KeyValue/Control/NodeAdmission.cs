@@ -39,7 +39,7 @@ internal sealed class NodeAdmission(MetaRegistry registry, bool refills, FaultPo
             return "a group that was just split off has not reported yet, and may have a replica there.";
         GroupDescriptor? left = registry.Groups.Values.Select(g => g.Descriptor)
             .FirstOrDefault(g => g.Replicas.Any(r => r.Node == name));
-        return left is null
+        return left is null || faults.Has(FaultPoint.NeededDiskReplaced)
             ? null
             : $"{left.Group} and perhaps others still have a replica on the {name} that was removed. It joins when "
                 + "they are replaced.";
@@ -49,6 +49,7 @@ internal sealed class NodeAdmission(MetaRegistry registry, bool refills, FaultPo
     {
         if (registry.Reports(name, now)) return "a node of that name was up with its data a moment ago";
         if (registry.IsListening(now) || !registry.CoversAllKeys()) return "not all nodes and groups have reported yet";
+        if (faults.Has(FaultPoint.NeededDiskReplaced)) return null;
         return registry.FindWithoutMajority(name, now) is { } group
             ? $"{group.Group} has no majority without this node's data. Restore it, start the other nodes of "
                 + $"{group.Group}, or see 'help recover'"

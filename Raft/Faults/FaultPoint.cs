@@ -505,4 +505,10 @@ internal enum FaultPoint
     /// rebuilt without an administrator.
     /// </summary>
     StoppedNodeAwaitedForEver,
+
+    /// <summary>
+    /// An empty disk replaces a node's disk although a group needs that disk for its majority. Breaks: an empty disk
+    /// replaces a node's disk only while all its groups have a majority.
+    /// </summary>
+    NeededDiskReplaced,
 }

@@ -50,6 +50,37 @@ public sealed class PlatformMutations
         });
 
     [Fact]
+    public void Detects_an_empty_disk_that_replaces_the_last_copy_of_a_write() => Mutation.IsFound(
+        FaultPoint.NeededDiskReplaced, "the only disk with an acknowledged write is refused", faults =>
+        {
+            var stage = new PlatformStage(nodes: 5, faults: faults);
+            StoreCluster cluster = stage.Cluster;
+            (NodeName lost, NodeName last) = (Node(4), Node(5));
+            GroupDescriptor group = stage.Groups.First(g => g.Replicas.Count(r => r.Node == lost || r.Node == last) == 2);
+            NodeName behind = group.Replicas.Single(replica => replica.Node != lost && replica.Node != last).Node;
+            byte[] key = [.. group.Start, 1];
+            KvClient client = cluster.CreateClient();
+            cluster.CrashNode(behind);
+            cluster.Run(() => client.PutAsync(key, key));
+            cluster.CrashNode(lost);
+            cluster.CrashNode(last);
+            cluster.StartNode(behind);
+
+            // The platform starts the node without its volume, and later with it.
+            SimulatedDisk volume = cluster.Disks[last];
+            cluster.LoseDisk(last);
+            cluster.StartNode(last);
+            cluster.RunFor(Seconds(40));
+            cluster.CrashNode(last);
+            cluster.Disks[last] = volume;
+            cluster.StartNode(last);
+            cluster.RunFor(Seconds(10));
+
+            Assert.True(cluster.Nodes[last].WhyReplaced is null, "the only disk with an acknowledged write is refused");
+            Assert.Equal(key, cluster.Run(() => client.GetAsync(key))?.ToArray());
+        });
+
+    [Fact]
     public void Detects_a_stopped_node_whose_replicas_are_never_rebuilt() => Mutation.IsFound(
         FaultPoint.StoppedNodeAwaitedForEver, "every group is whole", faults =>
         {
