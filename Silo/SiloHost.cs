@@ -78,6 +78,7 @@ internal static class SiloHost
         (FormationSettings formation, StorageSettings storage) = (settings.Formation, settings.Storage);
         raft.Nodes = formation.FormsWithAllSlots || formation.FindsNodes ? [] : formation.Nodes;
         raft.FindsNodes = formation.FindsNodes;
+        raft.HasDefaultNodes = formation.HasDefaultNodes;
         raft.StoresData = storage.StoresData;
         raft.StopWithin = settings.StopWithin;
         raft.Joins = formation.Joins;

@@ -55,7 +55,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     /// silo therefore exits within 25 s, before the 30 s after which container hosts usually kill it.
     /// </summary>
     public static TimeSpan LimitOfStop(TimeSpan stopWithin) =>
-        TimeSpan.FromSeconds(Math.Clamp(25, stopWithin.TotalSeconds + 10, stopWithin.TotalSeconds + 20));
+        stopWithin + TimeSpan.FromSeconds(Math.Clamp(25 - stopWithin.TotalSeconds, min: 10, max: 20));
 
     public static int Refuse(string code, string message)
     {

@@ -22,4 +22,4 @@ jobs:
         with:
           dotnet-version: 10.0.x
       # It installs PostgreSQL and the other programs that tests need.
-      - run: ./test --thorough
+      - run: .ci/run

@@ -72,7 +72,8 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
         {
             _mayForm = true;
             await Task.Delay(SurveyPeriod, cancellationToken);
+            _mayForm = false;
         }
-        (_mayForm, _hasFoundStore) = (false, true);
+        _hasFoundStore = true;
     }
 }

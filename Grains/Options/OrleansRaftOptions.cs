@@ -132,8 +132,11 @@ public sealed class OrleansRaftOptions
     /// <summary>Whether a node joins the store. A slot does so if it was added after the store was formed.</summary>
     internal bool JoinsAs(NodeName node) => Slots is null ? Joins : !FormingNodes.Contains(node);
 
+    /// <summary>Whether nobody chose <see cref="Nodes"/>, so that a store formed by other nodes is no mistake.</summary>
+    internal bool HasDefaultNodes { get; set; }
+
     /// <summary>See <see cref="StoreNodeOptions.JoinsIfFormed"/>.</summary>
-    internal bool JoinsIfFormed => FindsNodes || (Slots is not null && Nodes.Count == 0);
+    internal bool JoinsIfFormed => FindsNodes || HasDefaultNodes || (Slots is not null && Nodes.Count == 0);
 
     internal string ZoneOf(NodeName node) => Slots is null ? Zone
         : Slots.FirstOrDefault(slot => slot.Name == node)?.Zone ?? "";

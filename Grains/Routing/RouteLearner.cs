@@ -5,7 +5,7 @@ internal sealed class RouteLearner(SiloNodes nodes, SiloRoutes routes, SiloNetwo
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Runs until it is cancelled, and never throws.</summary>
+    /// <summary>Runs until it is cancelled. After a call that fails, it asks another silo.</summary>
     /// <param name="findSilos">Returns the silos that may have a node.</param>
     /// <param name="learned">Called after each answer.</param>
     public async Task RunAsync(Func<IReadOnlyList<SiloAddress>> findSilos, Action learned, CancellationToken stopping)

@@ -48,8 +48,8 @@ internal sealed class SiloRoutes(SiloNodes nodes)
     /// <summary>Answers a silo that has no node; see <see cref="ISiloTransport.WaitForKnowledge"/>.</summary>
     public async Task<StoreKnowledgeMessage?> NextKnowledgeAsync(Guid seen)
     {
-        // Only a silo with a node answers. Otherwise silos without nodes could pass old routes around.
-        if (nodes.FormedStore is null) return null;
+        // Only a silo whose node is a member answers. The others learn no news, and would pass old routes around.
+        if (nodes.FormedStore is not { IsDismissed: false }) return null;
         await NextAsync(seen);
         return nodes.FormedStore is { } store && StoreKnowledge.Of(store) is var known
             ? new StoreKnowledgeMessage(known.Formation.Encode(), known.MetaGroup?.Encode(), Encode(known))

@@ -165,8 +165,10 @@ public static class AdministrationCodec
                 buffer.Flag(drain.Undo);
                 break;
             case RemoveNodeRequest remove: buffer.Name(remove.Node); break;
-            case ReplaceNodeRequest replace: buffer.Name(replace.Node);
-                if (replace.Store is { } store) buffer.Guid(store.Value); break;
+            case ReplaceNodeRequest replace:
+                buffer.Name(replace.Node);
+                if (replace.Store is { } store) buffer.Guid(store.Value);
+                break;
             case SwitchBalanceRequest balance: buffer.Flag(balance.On); break;
             case RecoverRequest recover:
                 buffer.Flag(recover.Group is not null);

@@ -325,7 +325,8 @@ internal sealed class ClusterFormation(
         if (store != storage.StoreId)
             throw new FormationException($"{origin} with store {store} for {self}, but its data directory is store "
                 + $"{storage.StoreId}: it belongs to another node or cluster. Give each node its own directory back.");
-        if (!joins && !(isHeard && joinsIfFormed) && record.Plan().DifferenceTo(plan) is { } difference)
+        bool isOthersPlan = joinsIfFormed && (isHeard || !record.Plan().Nodes.SequenceEqual(plan.Nodes));
+        if (!joins && !isOthersPlan && record.Plan().DifferenceTo(plan) is { } difference)
             throw new FormationException($"{origin} with a different configuration: {difference}. A cluster's initial "
                 + "settings cannot change; start it with the same nodes, groups and limits.");
     }

@@ -15,7 +15,7 @@ internal sealed class SpaceGuard
     /// <summary>The states from the best to the worst.</summary>
     private static readonly SpaceState[] Order =
     [
-        SpaceState.Enough, SpaceState.Tight, SpaceState.Full, SpaceState.MemoryFull, SpaceState.Shrinking,
+        SpaceState.Enough, SpaceState.Tight, SpaceState.MemoryFull, SpaceState.Full, SpaceState.Shrinking,
         SpaceState.DiskExhausted, SpaceState.MemoryExhausted,
     ];
 

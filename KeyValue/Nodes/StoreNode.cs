@@ -115,7 +115,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _options.Controller?.Placement.SplitOperationsPerSecond ?? double.PositiveInfinity;
 
     /// <summary>Whether this node was removed from the cluster.</summary>
-    internal bool IsDismissed => _cluster.IsDismissed;
+    public bool IsDismissed => _cluster.IsDismissed;
 
     /// <summary>Marks this node as removed; false if it already was.</summary>
     internal bool Dismiss() => _cluster.Dismiss();

@@ -16,6 +16,9 @@ internal sealed record FormationSettings
     /// <summary>Whether the seeds decide who forms the cluster, as in an application.</summary>
     public bool FindsNodes { get; init; }
 
+    /// <summary>Whether seeds are used and <see cref="Nodes"/> is only the default, which a store may not match.</summary>
+    public bool HasDefaultNodes { get; init; }
+
     public bool KeepsFormats { get; init; }
 
     public int? Groups { get; init; }
@@ -31,14 +34,17 @@ internal sealed record FormationSettings
         reader.Check("Nodes", nodes.All(node => node.Length > 0)
             && nodes.Distinct(StringComparer.Ordinal).Count() == nodes.Length,
             "names separated by commas, with no empty or duplicate names");
+        bool hasDefaultNodes = usesSeeds && !reader.Has("Nodes");
+        // Before 0.3.0, these silos formed or joined a cluster of the default nodes.
+        bool usesDefaultNodes = reader.Flag("AutoJoin") || nodes.Contains(reader.Text("Name", ""));
         var settings = new FormationSettings
         {
             Nodes = [.. nodes.Select(node => new NodeName(node))],
             FormsWithAllSlots = slots is not null && !reader.Has("Nodes"),
             Joins = reader.Flag("Join")
                 || (reader.Flag("AutoJoin") && slots is null && !nodes.Contains(reader.Text("Name", ""))),
-            FindsNodes = usesSeeds && !reader.Has("Nodes") && !reader.Flag("Join")
-                && (reader.Has("FirstSilos") || (!reader.Flag("AutoJoin") && !nodes.Contains(reader.Text("Name", "")))),
+            FindsNodes = hasDefaultNodes && !reader.Flag("Join") && (reader.Has("FirstSilos") || !usesDefaultNodes),
+            HasDefaultNodes = hasDefaultNodes,
             KeepsFormats = reader.Flag("KeepFormats"),
             Groups = reader.Number("Groups", null, 1, StoreNodeOptions.MaxGroups),
             SplitKeys = reader.Keys("SplitAt"),

@@ -56,6 +56,32 @@ public sealed class SeedProcessTests : IDisposable
         Assert.Equal(0, (await silo.EndAsync()).ExitCode);
     }
 
+    [Fact]
+    public async Task The_silo_program_finds_its_nodes_and_serves_on_a_silo_without_data()
+    {
+        ProgramProcess founder = Start("--name", "first", "--data-directory", _directory, "--log-segment", "1");
+        Assert.Equal("ready first", await founder.ReadLineAsync());
+        ProgramProcess guest = Start("--name", "guest", "--stores-data", "false");
+        Assert.Equal("ready guest", await guest.ReadLineAsync());
+        // This name is one of the default nodes, which did not form this cluster.
+        string[] late = ["--name", "silo-2", "--data-directory", Path.Combine(_directory, "late"), "--seed-port", "0",
+            "--log-segment", "1"];
+        for (int run = 0; run < 2; run++)
+        {
+            ProgramProcess silo = Start(late);
+            Assert.Equal("ready silo-2", await silo.ReadLineAsync());
+            silo.Terminate();
+            Assert.Equal(0, (await silo.EndAsync()).ExitCode);
+        }
+
+        ProgramProcess Start(params string[] arguments)
+        {
+            _processes.Add(ProgramProcess.Start("Silo", [.. arguments, "--silo-port", $"{ReservedPorts.Next()}",
+                "--gateway-port", $"{ReservedPorts.Next()}", "--seeds", ReservedPorts.AsSeeds(_seeds[0])]));
+            return _processes[^1];
+        }
+    }
+
     public void Dispose()
     {
         foreach (ProgramProcess process in _processes) process.Dispose();
