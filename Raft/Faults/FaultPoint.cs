@@ -508,7 +508,7 @@ internal enum FaultPoint
 
     /// <summary>
     /// An empty disk replaces a node's disk although a group needs that disk for its majority. Breaks: an empty disk
-    /// replaces a node's disk only while all its groups have a majority.
+    /// replaces a node's disk only while it asks to, and all its groups have a majority.
     /// </summary>
     NeededDiskReplaced,
 }
