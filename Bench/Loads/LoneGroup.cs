@@ -5,7 +5,7 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Bench;
 
 /// <summary>A group's state without Raft and storage, for measuring how fast it applies puts and is encoded.</summary>
-internal sealed class LoneGroup
+internal sealed class LoneGroup : IDisposable
 {
     public const int PutsPerEntry = 64;
 
@@ -40,7 +40,13 @@ internal sealed class LoneGroup
     })];
 
     /// <summary>Encodes the whole state, as for a snapshot, and returns its checksum.</summary>
-    public uint Digest() => _state.Snapshot().Digest();
+    public uint Digest()
+    {
+        using GroupStateSnapshot snapshot = _state.Snapshot();
+        return snapshot.Digest();
+    }
+
+    public void Dispose() => _state.Dispose();
 
     public void Apply(byte[][] entries)
     {

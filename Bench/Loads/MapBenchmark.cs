@@ -48,7 +48,7 @@ internal static class MapBenchmark
 
     private static (string, double)[] RunInGroup(int count, int valueBytes, ulong seed)
     {
-        var group = new LoneGroup(count, valueBytes);
+        using var group = new LoneGroup(count, valueBytes);
         var keys = new LoadKeys(count, seed);
         byte[][] entries = group.Encode(Enumerable.Range(0, count).Select(put => keys.Choose(client: 0, put).Number));
         return

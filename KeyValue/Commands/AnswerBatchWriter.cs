@@ -122,7 +122,7 @@ public sealed class AnswerBatchWriter
     }
 
     /// <summary>Adds a row if it fits into the page. The first row of a page is always added.</summary>
-    internal bool TryAddRow(byte[] key, byte[] value, int maxBytes)
+    internal bool TryAddRow(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int maxBytes)
     {
         long row = (long)ByteBuffer.VarintLength((ulong)key.Length) + key.Length
             + ByteBuffer.VarintLength((ulong)value.Length) + value.Length;

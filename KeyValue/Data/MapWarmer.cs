@@ -11,30 +11,8 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed class MapWarmer
 {
-    /// <summary>With many more commands, the first rows would leave the cache before they are used.</summary>
-    public const int Capacity = 64;
-
-    private const int FetchedEntryBytes = 32 << 10;
-
-    private readonly Place[] _places = new Place[Capacity];
+    private readonly Place[] _places = new Place[RowHints.Most];
     private int _count;
-    private int _begun;
-
-    /// <summary>Whether an added command is still to be run.</summary>
-    public bool HasNext => _begun < _count;
-
-    /// <summary>
-    /// Prefetches the start of an entry. It has usually left the cache while it waited for its commit.
-    /// </summary>
-    public static void FetchEntry(ReadOnlySpan<byte> payload) =>
-        Prefetch.Bytes(payload[..Math.Min(payload.Length, FetchedEntryBytes)]);
-
-    /// <summary>Forgets all commands.</summary>
-    public void Clear()
-    {
-        _places.AsSpan(0, _count).Clear();
-        (_count, _begun) = (0, 0);
-    }
 
     /// <summary>Adds a command by its first key.</summary>
     /// <param name="source">Holds the key; the same for all keys until <see cref="FetchRows"/>.</param>
@@ -44,10 +22,7 @@ internal sealed class MapWarmer
         _places[_count++] = new Place { Next = map.Root, KeyStart = start, KeyLength = key.Length };
     }
 
-    /// <summary>Adds a command that has no key.</summary>
-    public void AddKeyless() => _count++;
-
-    /// <summary>Finds the leaves of all added keys, and prefetches their rows.</summary>
+    /// <summary>Finds the leaves of all added keys, prefetches their rows, and forgets the keys.</summary>
     public void FetchRows(ReadOnlySpan<byte> source)
     {
         Span<Place> places = _places.AsSpan(0, _count);
@@ -58,10 +33,9 @@ internal sealed class MapWarmer
         {
             if (place.Leaf is { } leaf && place.At >= 0) leaf.FetchValue(place.At);
         }
+        places.Clear();
+        _count = 0;
     }
-
-    /// <summary>Makes the next command the current one.</summary>
-    public void BeginNext() => _begun++;
 
     /// <summary>
     /// Takes every key down one level of its tree. A node is prefetched in one call and first read in the next, so the

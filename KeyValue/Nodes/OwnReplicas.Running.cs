@@ -1,11 +1,13 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Gives the open replicas their ticks and their share of memory.</content>
+/// <content>Gives the open replicas their ticks and their shares of memory and bandwidth.</content>
 internal sealed partial class OwnReplicas
 {
     private readonly Alarms _alarms = new();
     private bool _wasTroubled;
     private long _logBytes;
+
+    public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
     /// <summary>Whether all replicas here together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>

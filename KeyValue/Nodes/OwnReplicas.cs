@@ -90,7 +90,11 @@ internal sealed partial class OwnReplicas(
         ValueTask retiring;
         lock (nodeLock)
         {
-            if (_own.TryGetValue(group, out OwnReplica? own) && own.Id <= replica) _own.Remove(group);
+            if (_own.TryGetValue(group, out OwnReplica? own) && own.Id <= replica)
+            {
+                _own.Remove(group);
+                own.Base?.Dispose();
+            }
             live = _open.Find(group);
             // This must start under the lock. Otherwise an incoming message could find the replica neither present nor
             // removed, and create it again.
@@ -98,6 +102,7 @@ internal sealed partial class OwnReplicas(
         }
         if (live?.Id <= replica) live.Stop("it was removed from its group");
         await retiring;
+        node.States.Delete(group, replica);
         lock (nodeLock)
         {
             if (live?.Id <= replica) _open.Remove(live);
@@ -176,16 +181,13 @@ internal sealed partial class OwnReplicas(
         Replica? live;
         lock (nodeLock)
         {
-            bool resets = node.Faults.Has(FaultPoint.SplitReplayResetsChild);
-            if (group == _rewritten || (IsSettled(group, id) && !resets)) return;
             live = _open.Find(group);
-            if (_own.TryGetValue(group, out OwnReplica? own))
+            if (!NeedsBase(group, id, live))
             {
-                // Do nothing if the group has a newer replica here, which gets its state from a snapshot. Also do
-                // nothing if this replica already has a state, or will have one once it is open.
-                bool hasState = own.Base is not null || live is { Descriptor.IsUnknown: false };
-                if (own.Id > id || (own.Id == id && hasState && !resets)) return;
+                start.Dispose();
+                return;
             }
+            _own.GetValueOrDefault(group)?.Base?.Dispose();
             _own[group] = new OwnReplica(group, id, Start: null, start, isBesideLeader);
         }
         // An instance that was opened without this state could only wait for a leader's snapshot.
@@ -247,6 +249,7 @@ internal sealed partial class OwnReplicas(
             {
                 _rewritten = null;
                 if (_storage.FindReplica(group).MayOpen(id)) _own[group] = own ?? new OwnReplica(group, id, null);
+                else own?.Base?.Dispose();
             }
             options.ReplicaWanted?.Invoke(group);
         }
@@ -264,8 +267,20 @@ internal sealed partial class OwnReplicas(
     {
         lock (nodeLock)
         {
-            if (_own.TryGetValue(group, out OwnReplica? own) && own.Base is not null)
-                _own[group] = own with { Base = null };
+            if (!_own.TryGetValue(group, out OwnReplica? own) || own.Base is null) return;
+            _own[group] = own with { Base = null };
+            if (!node.Faults.Has(FaultPoint.ViewLeftOpen)) own.Base.Dispose();
+        }
+    }
+
+    /// <inheritdoc cref="IReplicaHost.ForkBase"/>
+    public GroupState? ForkBase(GroupStateSnapshot start)
+    {
+        // The lock keeps the state from being released meanwhile.
+        lock (nodeLock)
+        {
+            return _own.GetValueOrDefault(start.Descriptor.Group)?.Base == start
+                ? GroupState.From(start, node.Faults) : null;
         }
     }
 
@@ -296,5 +311,17 @@ internal sealed partial class OwnReplicas(
             ? "it is restarting with the initial state from its parent group"
             : "another instance of this replica was opened");
         return !missedBase;
+    }
+
+    /// <summary>Whether a split-off replica lacks its first state. The caller holds the lock.</summary>
+    private bool NeedsBase(GroupId group, ReplicaId id, Replica? live)
+    {
+        bool resets = node.Faults.Has(FaultPoint.SplitReplayResetsChild);
+        if (group == _rewritten || (IsSettled(group, id) && !resets)) return false;
+        if (!_own.TryGetValue(group, out OwnReplica? own)) return true;
+        // A newer replica of the group gets its state from a snapshot. This replica may also have a state already, or
+        // will have one once it is open.
+        bool hasState = own.Base is not null || live is { Descriptor.IsUnknown: false };
+        return own.Id < id || (own.Id == id && (!hasState || resets));
     }
 }

@@ -20,8 +20,20 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     {
         NodeSurvey survey = BeginSurvey();
         if (survey.Status != SurveyStatus.Ready) return survey;
-        IReadOnlyList<GroupId> groups = node.OwnGroups;
         List<ReplicaRemains> remains = [];
+        try
+        {
+            return await SurveyReplicasAsync(survey, remains);
+        }
+        finally
+        {
+            ReplicaRemains.DisposeAll(remains);
+        }
+    }
+
+    private async Task<NodeSurvey> SurveyReplicasAsync(NodeSurvey survey, List<ReplicaRemains> remains)
+    {
+        IReadOnlyList<GroupId> groups = node.OwnGroups;
         List<GroupId> failed = [];
         foreach (GroupId group in groups)
         {
@@ -115,7 +127,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     /// </summary>
     private async Task<bool> TryReviveAsync(Revival revival, RecoveryOrder order)
     {
-        GroupState? state = revival.Copy is { } copy ? await FindStateAsync(copy)
+        using GroupState? state = revival.Copy is { } copy ? await FindStateAsync(copy)
             : new GroupState(GroupDescriptor.Unknown(revival.Group), node.LimitsOf(revival.Group));
         if (state is null) return false;
         ReplicaId id = node.FindOwn(revival.Group)?.Id ?? new ReplicaId(order.Counter);
@@ -125,9 +137,15 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         return true;
     }
 
-    private async Task<GroupState?> FindStateAsync(GroupCopy copy) =>
-        node.Find(copy.Origin) is { } replica && await ReplicaRemains.ReadAsync(replica) is { } remains
-            ? remains.Find(one => one.Copy.Group == copy.Group && one.Copy.Last == copy.Last)?.State : null;
+    private async Task<GroupState?> FindStateAsync(GroupCopy copy)
+    {
+        if (node.Find(copy.Origin) is not { } replica || await ReplicaRemains.ReadAsync(replica) is not { } remains)
+            return null;
+        ReplicaRemains? found = remains.Find(one => one.Copy.Group == copy.Group && one.Copy.Last == copy.Last);
+        remains.RemoveAll(one => ReferenceEquals(one, found));
+        ReplicaRemains.DisposeAll(remains);
+        return found?.State;
+    }
 
     [LoggerMessage(183, LogLevel.Warning, "{Node}: a recovery has expelled {Lost} with store {Store}")]
     private static partial void LogExpelled(ILogger logger, NodeName node, NodeName lost, StoreId store);

@@ -18,7 +18,7 @@ public sealed partial class StoreNode : IReplicaHost
 
     StoreCounters IReplicaHost.Counters => Counters;
 
-    SnapshotPace IReplicaHost.SnapshotPace => SnapshotPace;
+    SnapshotPace IReplicaHost.SnapshotPace => _replicas.SnapshotPace;
 
     NodeLiveness IReplicaHost.Liveness => Liveness;
 
@@ -36,6 +36,8 @@ public sealed partial class StoreNode : IReplicaHost
         Space.Shortages.WhyNoSpace(group, usesReserve);
 
     IMemoryGuard IReplicaHost.Memory => Space.Memory;
+
+    IStateStorage IReplicaHost.States => States;
 
     ulong IReplicaHost.NextRandom() => NextRandom();
 
@@ -73,4 +75,6 @@ public sealed partial class StoreNode : IReplicaHost
     bool IReplicaHost.IsSettled(GroupId group, ReplicaId id) => _replicas.IsSettled(group, id);
 
     void IReplicaHost.ForgetBase(GroupId group) => _replicas.ForgetBase(group);
+
+    GroupState? IReplicaHost.ForkBase(GroupStateSnapshot start) => _replicas.ForkBase(start);
 }

@@ -31,7 +31,6 @@ public sealed partial class StoreNode : IAsyncDisposable
     {
         _options = options;
         Storage = storage;
-        SnapshotPace = new SnapshotPace(options.Replica.SnapshotBytesPerSecond);
         _random = new SharedRandom(options.Seed);
         _startTimestamp = options.Time.GetTimestamp();
         Folders = new FolderGuard(options.Name, storage, network, options.Replica.ElectionTimeout, options.Faults,
@@ -45,6 +44,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
         Space = new SpaceGuard(this, options);
+        States = new FileStates(Space.Memory, options.Faults);
         Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
 
@@ -102,9 +102,9 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>Which other nodes are alive.</summary>
     internal NodeLiveness Liveness { get; }
 
-    internal SnapshotPace SnapshotPace { get; }
-
     internal SpaceGuard Space { get; }
+
+    internal IStateStorage States { get; }
 
     internal ReplicaOptions ReplicaOptions => _options.Replica;
 

@@ -7,19 +7,30 @@ namespace Orleans.Raft.KeyValue;
 /// entries split off. A follower learns late that an entry is committed, so acknowledged writes are often among those
 /// entries.
 /// </summary>
-internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Term)
+internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Term) : IDisposable
 {
-    /// <summary>Reads a replica without changing it; null if it has stopped.</summary>
+    /// <summary>Reads a replica without changing it; null if it has stopped. The caller disposes the results.</summary>
     public static async Task<List<ReplicaRemains>?> ReadAsync(Replica replica)
     {
         if (await replica.AskAsync<Capture>(static asked => Capture.Of(asked)) is not { } capture) return null;
-        var state = GroupState.From(capture.State, default);
+        GroupState state;
+        using (capture.State) state = GroupState.From(capture.State, default);
         List<ReplicaRemains> all = [];
-        foreach (LogEntry entry in capture.Entries)
+        try
         {
-            if (state.Apply(entry, answers: null) is not { } splitOff) continue;
-            ReplicaId id = splitOff.Descriptor.Replicas.FirstOrDefault(r => r.Node == replica.Host.Name).Id;
-            Add(GroupState.From(splitOff, default), id, needsParent: true);
+            foreach (LogEntry entry in capture.Entries)
+            {
+                using GroupStateSnapshot? splitOff = state.Apply(entry, answers: null);
+                if (splitOff is null) continue;
+                ReplicaId id = splitOff.Descriptor.Replicas.FirstOrDefault(r => r.Node == replica.Host.Name).Id;
+                Add(GroupState.From(splitOff, default), id, needsParent: true);
+            }
+        }
+        catch
+        {
+            state.Dispose();
+            DisposeAll(all);
+            throw;
         }
         Add(state, replica.Id, capture.IsSplitOff);
         return all;
@@ -36,6 +47,10 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
                 Leads = replica.Report is not null,
             }, of, capture.Term));
     }
+
+    public static void DisposeAll(List<ReplicaRemains>? all) => all?.ForEach(one => one.Dispose());
+
+    public void Dispose() => State.Dispose();
 
     /// <summary>All rows of a copy of the meta group.</summary>
     public List<MetaRow> ReadRows()

@@ -25,7 +25,8 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
             HighestReplica = new ReplicaId(order.Counter),
         };
         state.Recover(group, last, order.LastVersion);
-        SnapshotFile file = await SnapshotFiles.WriteAsync(storage, state.Snapshot(), last);
+        using GroupStateSnapshot revived = state.Snapshot();
+        SnapshotFile file = await SnapshotFiles.WriteAsync(storage, revived, last);
 
         var observer = new ReplicaRewrite();
         var hardState = new HardState(last.Term, ReplicaId.None, last.Index);

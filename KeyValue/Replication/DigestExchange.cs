@@ -28,7 +28,7 @@ internal sealed class DigestExchange(Replica replica)
     private GroupComparison? _comparison;
 
     // The state at the latest comparison's entry; null once this replica has its digest.
-    private StateLoan? _loan;
+    private (GroupStateSnapshot State, GroupStateEncoder Content)? _reading;
     private Term _term;
     private TimeSpan _begunAt = replica.Now;
 
@@ -73,10 +73,19 @@ internal sealed class DigestExchange(Replica replica)
         _begunAt = replica.Now;
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
-        _loan?.End();
-        _loan = state.Lend();
+        EndReading();
+        GroupStateSnapshot loan = state.Lend();
         // Use the merge encoding, because it holds only the data, without members and log position.
-        ReadLater(_comparison, new GroupStateEncoder(_loan.Snapshot.ForMerge()), digest: 0);
+        _reading = (loan, new GroupStateEncoder(loan.ForMerge()));
+        ReadLater(_comparison, _reading.Value.Content, digest: 0);
+    }
+
+    /// <summary>Releases the state whose digest is being computed.</summary>
+    public void EndReading()
+    {
+        _reading?.Content.Dispose();
+        _reading?.State.Dispose();
+        _reading = null;
     }
 
     /// <summary>
@@ -136,8 +145,7 @@ internal sealed class DigestExchange(Replica replica)
             ReadLater(comparison, content, digest);
             return;
         }
-        _loan!.End();
-        _loan = null;
+        EndReading();
         if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
     }
 

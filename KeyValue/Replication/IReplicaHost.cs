@@ -45,6 +45,8 @@ internal interface IReplicaHost
 
     StoreLimits LimitsOf(GroupId group);
 
+    IStateStorage States { get; }
+
     /// <summary>
     /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
     /// </summary>
@@ -106,6 +108,7 @@ internal interface IReplicaHost
     /// Starts this node's replica of a split-off group with the given state. Does nothing if that replica is already
     /// past this state, was filled by a snapshot, or was removed.
     /// </summary>
+    /// <param name="start">Belongs to the node from now on.</param>
     /// <param name="isBesideLeader">Whether the parent group's replica on this node is that group's leader.</param>
     void StartSplitOffReplica(ReplicaId id, GroupStateSnapshot start, bool isBesideLeader);
 
@@ -117,4 +120,7 @@ internal interface IReplicaHost
 
     /// <summary>Releases a split-off replica's first state, once the replica has a snapshot of its own.</summary>
     void ForgetBase(GroupId group);
+
+    /// <summary>Makes a state from a split-off replica's first state; null if the node has released that.</summary>
+    GroupState? ForkBase(GroupStateSnapshot start);
 }

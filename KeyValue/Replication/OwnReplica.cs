@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// </param>
 /// <param name="Base">
 /// The initial state of a group that was split off, kept until this replica has a durable snapshot of its own. Null in
-/// all other cases.
+/// all other cases. The node owns it; see <see cref="IReplicaHost.ForkBase"/>.
 /// </param>
 /// <param name="IsBesideLeader">
 /// Whether this node leads the parent group. If so, this replica should lead the new group.

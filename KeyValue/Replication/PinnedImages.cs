@@ -18,7 +18,7 @@ internal sealed class PinnedImages(Replica replica)
 
     public void Pin(ulong id)
     {
-        _images.TryAdd(id, new Image(replica.State.Snapshot(), new TurnTimer(replica)));
+        if (!Contains(id)) _images.Add(id, new Image(replica.State.Snapshot(), new TurnTimer(replica)));
         Keep(id);
     }
 
@@ -26,7 +26,10 @@ internal sealed class PinnedImages(Replica replica)
 
     public void Drop(ulong id)
     {
-        if (_images.Remove(id, out Image? image)) image.Expiry.Cancel();
+        if (!_images.Remove(id, out Image? image)) return;
+        image.Expiry.Cancel();
+        image.State.Dispose();
+        image.Settled?.Dispose();
     }
 
     public void DropAll()
@@ -40,7 +43,7 @@ internal sealed class PinnedImages(Replica replica)
     {
         Image image = _images[request.Id];
         // Every read of an image lists the same committed transactions, so their writes need to be applied only once.
-        image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults);
+        image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults) ?? image.State;
         return ImagePage.Read(image.Settled, request.After.Key.Span, request.After.Family);
     }
 

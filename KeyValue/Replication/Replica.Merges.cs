@@ -30,7 +30,8 @@ public sealed partial class Replica
             bool isFrozen = replica.Core.Role == Role.Leader && replica.State.Merges.Frozen?.Merge == merge;
             return isFrozen ? new FrozenContent(replica.State.Snapshot()) : null;
         });
-        return frozen is { } found ? MergeContent.Of(merge, found.Snapshot) : null;
+        using GroupStateSnapshot? snapshot = frozen?.Snapshot;
+        return snapshot is null ? null : MergeContent.Of(merge, snapshot);
     }
 
     /// <summary>

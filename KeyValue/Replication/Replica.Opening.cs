@@ -23,6 +23,20 @@ public sealed partial class Replica
         // A split may have supplied this replica's initial state while the storage was being opened.
         own = host.FindOwn(own.Group) is { } present && present.Id == own.Id ? present : own;
         GroupState state = await MakeStateAsync(host, own, storage);
+        try
+        {
+            return Start(host, own, storage, state, scheduler);
+        }
+        catch
+        {
+            state.Dispose();
+            throw;
+        }
+    }
+
+    private static Replica Start(
+        IReplicaHost host, OwnReplica own, IReplicaStorage storage, GroupState state, TaskScheduler scheduler)
+    {
         if (storage.Recovered.Snapshot is not null) host.ForgetBase(own.Group);
         var options = new RaftOptions
         {
@@ -49,12 +63,14 @@ public sealed partial class Replica
 
     private static async Task<GroupState> MakeStateAsync(IReplicaHost host, OwnReplica own, IReplicaStorage storage)
     {
+        // If the node has released the first state, this replica was removed or opened again, and will not run.
         if (own.Base is { } start
-            && (storage.Recovered.Snapshot is null || host.Faults.Has(FaultPoint.SplitReplayResetsChild)))
-            return GroupState.From(start, host.Faults);
-        if (storage.Recovered.Snapshot is { } file)
-            return await SnapshotFiles.LoadAsync(storage, file, host.LimitsOf(own.Group), host.Faults, host.Memory);
-        GroupDescriptor descriptor = own.Start ?? GroupDescriptor.Unknown(own.Group);
-        return new GroupState(descriptor, host.LimitsOf(own.Group)) { Faults = host.Faults };
+            && (storage.Recovered.Snapshot is null || host.Faults.Has(FaultPoint.SplitReplayResetsChild))
+            && host.ForkBase(start) is { } forked)
+            return forked;
+        StoreLimits limits = host.LimitsOf(own.Group);
+        return storage.Recovered.Snapshot is { } file
+            ? await host.States.OpenAsync(storage, file, limits)
+            : host.States.Create(own.Start ?? GroupDescriptor.Unknown(own.Group), limits);
     }
 }

@@ -57,6 +57,7 @@ public sealed partial class Replica
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();
         Silence.Update();
+        if (StopReason is not null) Release();
         _inbox.EndTurn();
     }
 
@@ -159,7 +160,9 @@ public sealed partial class Replica
         {
             if (write.Snapshot is { } snapshot)
             {
-                State = Snapshots.Receiver.Adopt(snapshot);
+                GroupState installed = Snapshots.Receiver.Adopt(snapshot);
+                State.Dispose();
+                State = installed;
                 Maintenance.Digests.Source = Core.Leader;
                 _changes.Restart(null);
             }
@@ -238,6 +241,17 @@ public sealed partial class Replica
         Snapshots.Stop();
         Maintenance.Stop();
         _stop.Complete();
+    }
+
+    /// <summary>
+    /// Releases the rows of a stopped replica. This waits for the end of the turn, because the rest of a turn that
+    /// stops a replica may still use them.
+    /// </summary>
+    private void Release()
+    {
+        Snapshots.SplitOff.Stop();
+        Maintenance.Release();
+        State.Dispose();
     }
 
     internal readonly record struct Leadership(Role Role, Term Term, ReplicaId Leader);

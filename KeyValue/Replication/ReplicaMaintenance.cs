@@ -43,10 +43,13 @@ internal sealed class ReplicaMaintenance(Replica replica)
         }
     }
 
-    public void Stop()
+    public void Stop() => Hold.Release();
+
+    /// <summary>Releases the views of a replica that has stopped.</summary>
+    public void Release()
     {
-        Hold.Release();
         Images.DropAll();
+        Digests.EndReading();
     }
 
     /// <summary>Returns the answer if it can be given without appending a log entry; otherwise null.</summary>

@@ -57,6 +57,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         Invariant.Require(_receiving is { State: not null } && _receiving.Snapshot == snapshot,
             $"{replica.Group} {replica.Id}: cannot install snapshot {snapshot}, which has not been fully received");
         GroupState state = _receiving.State;
+        _receiving.Installation.Adopt();
         replica.Snapshots.Taking.NoteInstalled(_receiving.TotalBytes);
         _trouble.Forget();
         ReplicaLog.SnapshotInstalled(replica.Logger, replica.Host.Name, replica.Group, replica.Id, snapshot);
@@ -108,25 +109,21 @@ internal sealed class SnapshotReceiver(Replica replica)
         if (_trouble.MustWait(replica.Now)) return null;
         _memory = replica.Host.Memory.TryHoldForSnapshot(chunk.TotalBytes, !replica.State.Descriptor.IsUnknown);
         return _memory is null ? null
-            : new(from, chunk, new GroupStateDecoder(replica.State.Limits) { Faults = replica.Faults });
+            : new(from, chunk, replica.Host.States.BeginInstallation(replica.Storage, chunk, replica.State.Limits));
     }
 
     private async Task TakePartAsync(SnapshotReceiving receiving, SnapshotChunk chunk)
     {
         try
         {
-            receiving.Writer ??= await replica.Storage.CreateSnapshotAsync(receiving.Snapshot);
-            await receiving.Writer.WriteAsync(chunk.Data);
-            receiving.Decoder.Add(chunk.Data.Span);
-            SnapshotFile? file = null;
+            await receiving.Installation.AddAsync(chunk.Data);
             if (chunk.OffsetBytes + chunk.Data.Length == receiving.TotalBytes)
             {
-                receiving.State = receiving.Decoder.Complete();
+                receiving.State = receiving.Installation.Complete();
                 receiving.Configuration = receiving.State.Descriptor.ToConfiguration();
-                file = await receiving.Writer.FinishAsync();
-                RequireWhole(receiving, file);
+                await receiving.Installation.FinishAsync();
             }
-            replica.Post(new ContinuationInput(_ => OnPartTaken(receiving, chunk, file), evenIfStopped: true));
+            replica.Post(new ContinuationInput(_ => OnPartTaken(receiving, chunk), evenIfStopped: true));
         }
         catch (DiskException e) when (e.Failure is DiskFailure.Full or DiskFailure.InUse)
         {
@@ -136,6 +133,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         catch (DiskException e)
         {
             replica.Post(new StorageFailedInput(e));
+            replica.Post(new ContinuationInput(_ => OnPartRefused(receiving, chunk, e.Message), evenIfStopped: true));
         }
 #pragma warning disable CA1031 // Whatever went wrong, the receiver must not wait for ever: the part is refused.
         catch (Exception e)
@@ -145,15 +143,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         }
     }
 
-    private void RequireWhole(SnapshotReceiving receiving, SnapshotFile file)
-    {
-        bool isWhole = file.Checksum == receiving.FileChecksum
-            || replica.Faults.Has(FaultPoint.ReceivedSnapshotUnchecked);
-        if (!isWhole || receiving.State!.LastApplied != receiving.Snapshot)
-            throw new InvalidDataException($"the snapshot {receiving.Snapshot} arrived damaged");
-    }
-
-    private void OnPartTaken(SnapshotReceiving receiving, SnapshotChunk chunk, SnapshotFile? file)
+    private void OnPartTaken(SnapshotReceiving receiving, SnapshotChunk chunk)
     {
         receiving.IsWorking = false;
         if (receiving.IsEnded)
@@ -164,7 +154,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         receiving.NextOffsetBytes += chunk.Data.Length;
         replica.Host.Counters.Add(StoreCount.SnapshotReceivedBytes, chunk.Data.Length);
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
-        if (file is null) return;
+        if (receiving.State is null) return;
         // Drop the snapshot if it would replace a log that split-off replicas need. The leader will retry.
         if (replica.Snapshots.SplitOff.NeedThisLog()) End(receiving);
         else Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);
@@ -206,8 +196,6 @@ internal sealed class SnapshotReceiver(Replica replica)
             _receiving = null;
             _memory!.Dispose();
         }
-        if (receiving.IsWorking || receiving.Writer is not { } writer) return;
-        receiving.Writer = null;
-        _ = writer.DisposeAsync().AsTask();
+        if (!receiving.IsWorking) _ = receiving.Installation.DisposeAsync().AsTask();
     }
 }

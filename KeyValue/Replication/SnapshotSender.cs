@@ -20,13 +20,13 @@ internal sealed class SnapshotSender(Replica replica)
         if (_sending.Remove(follower, out SnapshotSending? old)) End(old);
         _awaiting.Remove(follower);
         if (replica.Core.Role != Role.Leader) return;
-        if (replica.Storage.Snapshot is not { } file)
+        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State) is not { } content)
         {
             Await(follower);
             return;
         }
-        ReplicaLog.SendingSnapshot(replica.Logger, replica.Host.Name, replica.Group, replica.Id, file.Last, follower);
-        var sending = new SnapshotSending(follower, replica.Core.Term, file) { ProgressAt = replica.Now };
+        ReplicaLog.SendingSnapshot(replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
+        var sending = new SnapshotSending(follower, replica.Core.Term, content) { ProgressAt = replica.Now };
         _sending[follower] = sending;
         ReadNextPart(sending);
     }
@@ -49,7 +49,7 @@ internal sealed class SnapshotSender(Replica replica)
     public void OnReply(ReplicaId from, SnapshotChunkReply reply)
     {
         if (!_sending.TryGetValue(from, out SnapshotSending? sending) || reply.Term != sending.Term
-            || reply.Snapshot != sending.File.Last) return;
+            || reply.Snapshot != sending.Content.Last) return;
         if (reply.NextOffsetBytes < 0)
         {
             Fail(sending, "the follower cannot take it");
@@ -59,12 +59,12 @@ internal sealed class SnapshotSender(Replica replica)
         // restarted asks for offset 0. A receiver that kept bytes from an earlier attempt may skip ahead, which is safe
         // because it verifies the checksum of the whole file.
         bool advances = sending.Outstanding is { } part && reply.NextOffsetBytes > part.OffsetBytes
-            && reply.NextOffsetBytes <= sending.File.LengthBytes;
+            && reply.NextOffsetBytes <= sending.Content.LengthBytes;
         bool restarts = reply.NextOffsetBytes == 0 && sending.OffsetBytes > 0 && !sending.IsReading;
         if (!advances && !restarts) return;
         sending.ProgressAt = replica.Now;
         sending.OffsetBytes = reply.NextOffsetBytes;
-        if (sending.OffsetBytes < sending.File.LengthBytes)
+        if (sending.OffsetBytes < sending.Content.LengthBytes)
         {
             ReadNextPart(sending);
             return;
@@ -119,11 +119,8 @@ internal sealed class SnapshotSender(Replica replica)
     {
         try
         {
-            sending.Reader ??= await replica.Storage.OpenSnapshotAsync(sending.File);
-            byte[] data =
-                new byte[(int)Math.Min(replica.Options.SnapshotChunkBytes, sending.File.LengthBytes - offset)];
-            int read = await sending.Reader.ReadAsync(offset, data);
-            replica.Post(new ContinuationInput(_ => OnPartRead(sending, data.AsMemory(0, read)), evenIfStopped: true));
+            ReadOnlyMemory<byte> data = await sending.Content.ReadAsync(offset, replica.Options.SnapshotChunkBytes);
+            replica.Post(new ContinuationInput(_ => OnPartRead(sending, data), evenIfStopped: true));
         }
 #pragma warning disable CA1031 // Any failure must end this transfer, so that another attempt can follow.
         catch (Exception e)
@@ -141,8 +138,8 @@ internal sealed class SnapshotSender(Replica replica)
             End(sending);
             return;
         }
-        sending.Outstanding = new SnapshotChunk(sending.Term, sending.File.Last, sending.OffsetBytes,
-            sending.File.LengthBytes, sending.File.Checksum, data);
+        sending.Outstanding = new SnapshotChunk(sending.Term, sending.Content.Last, sending.OffsetBytes,
+            sending.Content.LengthBytes, sending.Content.Checksum, data);
         sending.SentAt = null;
         SendPart(sending);
     }
@@ -180,8 +177,6 @@ internal sealed class SnapshotSender(Replica replica)
     private static void End(SnapshotSending sending)
     {
         sending.IsEnded = true;
-        if (sending.IsReading || sending.Reader is not { } reader) return;
-        sending.Reader = null;
-        _ = reader.DisposeAsync().AsTask();
+        if (!sending.IsReading) _ = sending.Content.DisposeAsync().AsTask();
     }
 }

@@ -23,8 +23,8 @@ internal sealed class SnapshotTaking
     // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
 
-    // The state that is being written to a file; null if no snapshot is under way.
-    private StateLoan? _loan;
+    // The state that is being stored; null if no snapshot is under way.
+    private ICheckpoint? _checkpoint;
 
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
     {
@@ -43,7 +43,7 @@ internal sealed class SnapshotTaking
     /// </summary>
     public bool IsSplitOff { get; private set; }
 
-    public bool IsUnderWay => _loan is not null;
+    public bool IsUnderWay => _checkpoint is not null;
 
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
@@ -123,11 +123,11 @@ internal sealed class SnapshotTaking
     public void Take()
     {
         Invariant.Require(!IsUnderWay, "cannot take a snapshot while another is under way");
-        _loan = _replica.State.Lend();
+        _checkpoint = _replica.Host.States.BeginCheckpoint(_replica.Storage, _replica.State);
         _replica.State.LoadedBytes = 0;
         _peakStateBytes = 0;
-        _ = TakeAsync(_loan.Snapshot, _replica.State.LastApplied, _logBytesApplied);
-        if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _loan.End();
+        _ = TakeAsync(_checkpoint, _replica.State.LastApplied, _logBytesApplied);
+        if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _checkpoint.Dispose();
     }
 
     /// <summary>
@@ -149,20 +149,20 @@ internal sealed class SnapshotTaking
         return _peakStateBytes - bytes >= Math.Max(2 * bytes, _replica.Options.SnapshotLogBytes / 8);
     }
 
-    private async Task TakeAsync(GroupStateSnapshot state, EntryId last, long logBytes)
+    private async Task TakeAsync(ICheckpoint checkpoint, EntryId last, long logBytes)
     {
         // Continue in a separate task, so that building the snapshot never delays the replica's turn.
         await Task.Factory.StartNew(static () => { }, CancellationToken.None, TaskCreationOptions.None, _scheduler);
         try
         {
-            if (await WriteAsync(state, last) is not { } file) return;
+            if (await WriteAsync(checkpoint, last) is not { } file) return;
             // From here on, a failure means that the log has failed, which is fatal.
             await _replica.Storage.RecordSnapshotAsync(file);
-            _replica.Post(new ContinuationInput(_ => OnTaken(file, logBytes)));
+            EndInTurn(() => OnTaken(file, logBytes));
         }
         catch (FencedException e)
         {
-            _replica.Post(new ContinuationInput(_ => OnAbandoned(e.Message)));
+            EndInTurn(() => OnAbandoned(e.Message));
         }
         // Anything else means that the log or the state is broken: this replica must not go on.
 #pragma warning disable CA1031
@@ -170,6 +170,7 @@ internal sealed class SnapshotTaking
 #pragma warning restore CA1031
         {
             _replica.Post(new StorageFailedInput(e));
+            EndInTurn(static () => { });
         }
     }
 
@@ -177,16 +178,16 @@ internal sealed class SnapshotTaking
     /// Writes the snapshot file, or returns null if the disk refused it. That is safe, because the file is not recorded
     /// in the log yet and nothing durable depends on it.
     /// </summary>
-    private async Task<SnapshotFile?> WriteAsync(GroupStateSnapshot state, EntryId last)
+    private async Task<SnapshotFile?> WriteAsync(ICheckpoint checkpoint, EntryId last)
     {
         try
         {
-            return await SnapshotFiles.WriteAsync(_replica.Storage, state, last);
+            return await checkpoint.WriteAsync();
         }
         // An I/O error is not caught here: it is fatal for a snapshot, just as it is for the log.
         catch (DiskException e) when (e.Failure is DiskFailure.Full or DiskFailure.InUse)
         {
-            _replica.Post(new ContinuationInput(_ => OnNotWritten(last, e.Message)));
+            EndInTurn(() => OnNotWritten(last, e.Message));
             return null;
         }
     }
@@ -197,7 +198,6 @@ internal sealed class SnapshotTaking
     /// </summary>
     private void OnNotWritten(EntryId last, string reason)
     {
-        EndLoan();
         _replica.Snapshots.Sender.EndAwaiting();
         // The leader may have sent a newer snapshot in the meantime.
         if (_replica.Storage.Snapshot is { } newer && newer.Last.Index >= last.Index) return;
@@ -206,7 +206,6 @@ internal sealed class SnapshotTaking
 
     private void OnTaken(SnapshotFile file, long logBytes)
     {
-        EndLoan();
         _logBytesAtSnapshot = Math.Max(_logBytesAtSnapshot, logBytes);
         _lengthBytes = file.LengthBytes;
         _trouble.Forget();
@@ -219,16 +218,17 @@ internal sealed class SnapshotTaking
 
     private void OnAbandoned(string reason)
     {
-        EndLoan();
         _replica.Snapshots.Sender.EndAwaiting();
         ReplicaLog.SnapshotEnded(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, reason);
     }
 
-    private void EndLoan()
+    /// <summary>Ends the checkpoint in a turn, and then acts on its outcome unless the replica has stopped.</summary>
+    private void EndInTurn(Action act) => _replica.Post(new ContinuationInput(replica =>
     {
-        _loan!.End();
-        _loan = null;
-    }
+        _checkpoint?.Dispose();
+        _checkpoint = null;
+        if (replica.StopReason is null) act();
+    }, evenIfStopped: true));
 
     /// <summary>
     /// Releases the initial state from a split, now that the replica has a durable snapshot of its own.

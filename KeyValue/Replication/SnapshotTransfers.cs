@@ -1,21 +1,17 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// A snapshot being sent to one follower, with one chunk in flight at a time. Driven by the replica's turn.
 /// </summary>
-internal sealed class SnapshotSending(ReplicaId to, Term term, SnapshotFile file)
+internal sealed class SnapshotSending(ReplicaId to, Term term, IStateTransfer content)
 {
     public ReplicaId To { get; } = to;
 
     public Term Term { get; } = term;
 
-    public SnapshotFile File { get; } = file;
-
-    /// <summary>Null until the file is open.</summary>
-    public ISnapshotReader? Reader { get; set; }
+    public IStateTransfer Content { get; } = content;
 
     /// <summary>The offset of the outstanding chunk. Everything before it is acknowledged.</summary>
     public long OffsetBytes { get; set; }
@@ -29,14 +25,14 @@ internal sealed class SnapshotSending(ReplicaId to, Term term, SnapshotFile file
     /// <summary>When the follower last acknowledged something new.</summary>
     public TimeSpan ProgressAt { get; set; }
 
-    /// <summary>Whether the transfer has ended. The file is closed once no read is under way.</summary>
+    /// <summary>Whether the transfer has ended. Its content is released once no read is under way.</summary>
     public bool IsEnded { get; set; }
 
     public bool IsReading { get; set; }
 }
 
-/// <summary>A snapshot arriving from the leader, written to its file and decoded as it comes.</summary>
-internal sealed class SnapshotReceiving(ReplicaId from, SnapshotChunk first, GroupStateDecoder decoder)
+/// <summary>A snapshot arriving from the leader, stored and decoded as it comes.</summary>
+internal sealed class SnapshotReceiving(ReplicaId from, SnapshotChunk first, IStateInstallation installation)
 {
     public ReplicaId From { get; } = from;
 
@@ -46,16 +42,11 @@ internal sealed class SnapshotReceiving(ReplicaId from, SnapshotChunk first, Gro
 
     public long TotalBytes { get; } = first.TotalBytes;
 
-    public uint FileChecksum { get; } = first.FileChecksum;
-
-    public GroupStateDecoder Decoder { get; } = decoder;
-
-    public ISnapshotWriter? Writer { get; set; }
+    public IStateInstallation Installation { get; } = installation;
 
     public long NextOffsetBytes { get; set; }
 
-    /// <summary>Invariant: while true, only the asynchronous work touches <see cref="Writer"/> and
-    /// <see cref="Decoder"/>.</summary>
+    /// <summary>Invariant: while true, only the asynchronous work touches <see cref="Installation"/>.</summary>
     public bool IsWorking { get; set; }
 
     public bool IsEnded { get; set; }

@@ -11,7 +11,7 @@ internal sealed class SplitOffReplicas(Replica replica)
 {
     // The replicas started here that may still need this replica's log.
     private readonly List<(GroupId Group, ReplicaId Id)> _started = [];
-    private readonly List<GroupStateSnapshot> _toStart = [];
+    private readonly Queue<GroupStateSnapshot> _toStart = new();
 
     /// <summary>
     /// Called when an entry has split off a group. Persists the commit index before the new replica starts, so that the
@@ -19,7 +19,7 @@ internal sealed class SplitOffReplicas(Replica replica)
     /// </summary>
     public void Add(GroupStateSnapshot start)
     {
-        _toStart.Add(start);
+        _toStart.Enqueue(start);
         replica.Core.PersistCommit();
     }
 
@@ -29,16 +29,25 @@ internal sealed class SplitOffReplicas(Replica replica)
     /// </summary>
     public void Start()
     {
-        foreach (GroupStateSnapshot start in _toStart)
+        while (_toStart.TryDequeue(out GroupStateSnapshot? start))
         {
             // The new group gets no replica here if this replica is not a member of the parent group. That happens if
             // this replica was created by mistake or is about to leave.
-            if (ReplicaHere(start.Descriptor) is not { } id) continue;
+            if (ReplicaHere(start.Descriptor) is not { } id)
+            {
+                start.Dispose();
+                continue;
+            }
             GroupId group = start.Descriptor.Group;
             if (!replica.Host.IsSettled(group, id)) _started.Add((group, id));
             replica.Host.StartSplitOffReplica(id, start, replica.Core.Role == Role.Leader);
         }
-        _toStart.Clear();
+    }
+
+    /// <summary>Releases the first states of replicas that were not started, because this one has stopped.</summary>
+    public void Stop()
+    {
+        while (_toStart.TryDequeue(out GroupStateSnapshot? start)) start.Dispose();
     }
 
     /// <summary>Whether a split-off replica's first state is, or may be, only in this replica's log.</summary>

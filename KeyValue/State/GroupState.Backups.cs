@@ -11,12 +11,14 @@ public sealed partial class GroupState
     /// </summary>
     internal long LoadedBytes { get; set; }
 
-    /// <summary>A snapshot in which the prepared writes of the given transactions are applied.</summary>
-    internal static GroupStateSnapshot Settle(
+    /// <summary>
+    /// A new snapshot in which the prepared writes of the given transactions are applied; null if there are none.
+    /// </summary>
+    internal static GroupStateSnapshot? Settle(
         GroupStateSnapshot snapshot, TransactionId[] committed, FaultPoints faults)
     {
-        if (committed.Length == 0 || faults.Has(FaultPoint.BackupDropsPreparedWrites)) return snapshot;
-        GroupState copy = From(snapshot, faults);
+        if (committed.Length == 0 || faults.Has(FaultPoint.BackupDropsPreparedWrites)) return null;
+        using GroupState copy = From(snapshot, faults);
         foreach (PreparedPart part in committed.SelectMany(copy.Transactions.Release)) copy.WriteRows(part);
         return copy.Snapshot();
     }
@@ -64,7 +66,7 @@ public sealed partial class GroupState
         rows = new ByteReader(load.Writes);
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
-            if (!areNew && _families[(int)row.Family].TryGet(row.Key, out _, out RowHeader old)
+            if (!areNew && Rows.TryGet(row.Family, row.Key, out _, out RowHeader old)
                 && old.Version > baseVersion)
             {
                 status = AnswerStatus.Mismatch;
@@ -81,8 +83,11 @@ public sealed partial class GroupState
     private byte[] FindLastKey()
     {
         byte[] last = [];
-        foreach (OrderedMapCursor cursor in _families.Select(family => family.Cursor()))
-            if (cursor.SeekLast() && cursor.Key.AsSpan().SequenceCompareTo(last) > 0) last = cursor.Key;
+        for (int i = 0; i < IRows.Families; i++)
+        {
+            using IRowCursor cursor = Rows.Cursor((ColumnFamily)i);
+            if (cursor.SeekBefore([]) && cursor.Key.Span.SequenceCompareTo(last) > 0) last = cursor.Key.ToArray();
+        }
         return last;
     }
 }

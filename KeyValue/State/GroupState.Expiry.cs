@@ -17,7 +17,7 @@ public sealed partial class GroupState
         get
         {
             long next = long.MaxValue;
-            foreach (OrderedMap family in _families) next = Math.Min(next, family.EarliestDeadline);
+            for (int i = 0; i < IRows.Families; i++) next = Math.Min(next, Rows.EarliestDeadline((ColumnFamily)i));
             return next;
         }
     }
@@ -33,7 +33,7 @@ public sealed partial class GroupState
     {
         if (NextDeadlineMilliseconds > timeMilliseconds) return false;
         _due.Clear();
-        for (int i = 0; i < _families.Length && _due.Count == 0; i++)
+        for (int i = 0; i < IRows.Families && _due.Count == 0; i++)
             FindRemovable((ColumnFamily)i, timeMilliseconds, 1);
         return _due.Count > 0;
     }
@@ -45,10 +45,10 @@ public sealed partial class GroupState
     private bool WouldServeOverdue(in ReadBatchReader read)
     {
         long timeMilliseconds = _time.PresentMilliseconds - LatestMilliseconds;
-        OrderedMap family = _families[(int)read.Family];
-        if (family.EarliestDeadline > timeMilliseconds || Faults.Has(FaultPoint.OverdueRowServed)) return false;
+        if (Rows.EarliestDeadline(read.Family) > timeMilliseconds || Faults.Has(FaultPoint.OverdueRowServed))
+            return false;
         if (!read.IsScan) return IsDue(read.Family, read.Key, timeMilliseconds);
-        OrderedMapCursor cursor = family.Cursor();
+        using IRowCursor cursor = Rows.Cursor(read.Family);
         int rows = read.Limit == 0 ? int.MaxValue : read.Limit;
         long bytes = Limits.ScanPageBytes;
         bool found = cursor.Seek(in read);
@@ -62,8 +62,8 @@ public sealed partial class GroupState
     }
 
     private bool IsDue(ColumnFamily family, ReadOnlySpan<byte> key, long timeMilliseconds) =>
-        _families[(int)family].EarliestDeadline <= timeMilliseconds
-        && _families[(int)family].TryGet(key, out _, out RowHeader header) && IsDue(header, timeMilliseconds);
+        Rows.EarliestDeadline(family) <= timeMilliseconds
+        && Rows.TryGet(family, key, out _, out RowHeader header) && IsDue(header, timeMilliseconds);
 
     private static bool IsDue(RowHeader header, long timeMilliseconds) =>
         header.DeadlineMilliseconds > 0 && header.DeadlineMilliseconds <= timeMilliseconds;
@@ -83,7 +83,7 @@ public sealed partial class GroupState
     {
         KeyLocks locks = Transactions.Locks;
         _due.Clear();
-        _families[(int)family].FindDue(timeMilliseconds, (int)Math.Min(int.MaxValue, (long)most + locks.Count), _due);
+        Rows.FindDue(family, timeMilliseconds, (int)Math.Min(int.MaxValue, (long)most + locks.Count), _due);
         if (!Faults.Has(FaultPoint.LockedRowExpires)) _due.RemoveAll(key => locks.Blocks(family, key, isWrite: true));
         if (_due.Count > most) _due.RemoveRange(most, _due.Count - most);
     }
@@ -93,7 +93,7 @@ public sealed partial class GroupState
         AdvanceTime(expire.Number);
         int most = (int)expire.TotalBytes;
         ulong version = 0;
-        for (int i = 0; i < _families.Length && most > 0; i++)
+        for (int i = 0; i < IRows.Families && most > 0; i++)
         {
             FindRemovable((ColumnFamily)i, expire.Number, most);
             most -= _due.Count;

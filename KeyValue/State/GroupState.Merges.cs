@@ -31,8 +31,8 @@ public sealed partial class GroupState
         long sessions = 0;
         foreach (Session session in _sessions.All)
             sessions += SnapshotFormat.SessionBytes + (format.KeptBytes * session.KeptCount) + session.KeptBytes;
-        long rows = (_families.Length * SnapshotFormat.FamilyBytes) + (KeyCount * format.RowBytes) + KeyValueBytes;
-        foreach (OrderedMap family in _families) rows += family.CountDeadlines() * SnapshotFormat.DeadlineBytes;
+        long rows = (IRows.Families * SnapshotFormat.FamilyBytes) + (KeyCount * format.RowBytes) + KeyValueBytes
+            + (Rows.CountDeadlines() * SnapshotFormat.DeadlineBytes);
         long transactions = format.HasVersions ? SnapshotFormat.TransactionsBytes + Transactions.EncodedBytes : 0;
         return head + sessions + rows + transactions + SnapshotFormat.EndBytes;
 
@@ -172,11 +172,8 @@ public sealed partial class GroupState
         GroupDescriptor other = source.Descriptor;
         bool isAbove = IsAbove(other);
         TakenOver = (other.Start, other.End, source.LastVersion, LastVersion);
-        for (int i = 0; i < _families.Length; i++)
-        {
-            source._families[i].ShiftDeadlines(GroupTimeMilliseconds - source.GroupTimeMilliseconds);
-            _families[i].Join(source._families[i], isAbove);
-        }
+        // A merge's content is small, so it is always decoded into memory.
+        Rows.Join((MemoryRows)source.Rows, isAbove, GroupTimeMilliseconds - source.GroupTimeMilliseconds);
         if (!Faults.Has(FaultPoint.SessionsLostInMerge)) _sessions.ReplaceAll(sessions);
         if (!Faults.Has(FaultPoint.LocksLostInMerge))
             Transactions.Add(

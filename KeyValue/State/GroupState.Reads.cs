@@ -32,10 +32,10 @@ public sealed partial class GroupState
         KeyLocks? locks = isStale || Faults.Has(FaultPoint.ReadPassesLock) ? null : Transactions.Locks;
         var reads = new ReadBatchReader(readBatch);
         ReadBatchReader ahead = reads;
-        bool warms = Prefetch.IsSupported && reads.Count > 1;
-        while (reads.MoveNext())
+        bool hints = reads.Count > 1 && Rows.TakesHints;
+        for (int i = 0; reads.MoveNext(); i++)
         {
-            if (warms) WarmNext(readBatch, ref ahead);
+            if (hints && i % RowHints.Most == 0) HintNext(readBatch, ref ahead);
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
             else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
@@ -47,29 +47,20 @@ public sealed partial class GroupState
             else if (reads.WantsVersion) GetRow(reads.Family, reads.Key, answers);
             else Get(reads.Family, reads.Key, answers);
         }
-        _warmer.Clear();
     }
 
-    /// <summary>Moves the warmer on to the next read, and refills it when it has run out.</summary>
-    /// <param name="ahead">Positioned before the first read that the warmer has not seen.</param>
-    private void WarmNext(ReadOnlySpan<byte> readBatch, ref ReadBatchReader ahead)
+    /// <summary>Tells the rows the keys of the next reads.</summary>
+    /// <param name="ahead">Positioned before the first read that has not been hinted.</param>
+    private void HintNext(ReadOnlySpan<byte> readBatch, ref ReadBatchReader ahead)
     {
-        if (!_warmer.HasNext)
-        {
-            _warmer.Clear();
-            for (int i = 0; i < MapWarmer.Capacity && ahead.MoveNext(); i++)
-            {
-                if (ahead.IsScan) _warmer.AddKeyless();
-                else _warmer.Add(_families[(int)ahead.Family], readBatch, ahead.Key);
-            }
-            _warmer.FetchRows(readBatch);
-        }
-        _warmer.BeginNext();
+        for (int i = 0; i < RowHints.Most && ahead.MoveNext(); i++)
+            if (!ahead.IsScan) Rows.Hint(ahead.Family, readBatch, ahead.Key);
+        Rows.EndHints(readBatch);
     }
 
     private void Get(ColumnFamily family, ReadOnlySpan<byte> key, AnswerBatchWriter answers)
     {
-        if (_families[(int)family].TryGet(key, out byte[]? value)) answers.AddValue(value);
+        if (Rows.TryGet(family, key, out ReadOnlySpan<byte> value, out _)) answers.AddValue(value);
         else answers.Add(AnswerStatus.NotFound);
     }
 
@@ -77,7 +68,7 @@ public sealed partial class GroupState
     {
         // The cluster supports versions, so this group is about to reach that level too.
         if (Level.Number < FeatureLevel.Versions) answers.Add(AnswerStatus.Busy);
-        else if (!_families[(int)family].TryGet(key, out byte[]? value, out RowHeader header))
+        else if (!Rows.TryGet(family, key, out ReadOnlySpan<byte> value, out RowHeader header))
             answers.Add(AnswerStatus.NotFound);
         else answers.AddRow(new FoundVersion((long)VersionOf(header), DetailOf(header)), value);
     }
@@ -87,7 +78,7 @@ public sealed partial class GroupState
     /// </param>
     private void Scan(in ReadBatchReader scan, byte[]? locked, AnswerBatchWriter answers)
     {
-        OrderedMapCursor cursor = _families[(int)scan.Family].Cursor();
+        using IRowCursor cursor = Rows.Cursor(scan.Family);
         bool found = cursor.Seek(in scan);
         bool mustWait = locked is not null && (!found || cursor.HasReached(in scan, locked));
         if (mustWait || !Descriptor.ContainsRange(scan.Start, scan.End))
@@ -100,7 +91,7 @@ public sealed partial class GroupState
         int maxBytes = scan.MaxBytes == 0 ? Limits.ScanPageBytes : Math.Min(scan.MaxBytes, Limits.ScanPageBytes);
         answers.BeginPage();
         while (found && answers.PageRows < maxRows && !cursor.HasReached(in scan, locked)
-            && answers.TryAddRow(cursor.Key, cursor.Value, maxBytes))
+            && answers.TryAddRow(cursor.Key.Span, cursor.Value.Span, maxBytes))
             found = cursor.Move(in scan);
         answers.EndPage(more: found || locked is not null);
     }

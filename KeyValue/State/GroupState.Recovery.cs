@@ -24,10 +24,12 @@ public sealed partial class GroupState
     /// <param name="lastVersion">Later writes get higher versions than this.</param>
     internal void Recover(GroupDescriptor group, EntryId last, long lastVersion)
     {
-        for (int i = 0; i < _families.Length; i++)
+        if (group.End.Length > 0) Rows.CutFrom(group.End).Dispose();
+        if (group.Start.Length > 0)
         {
-            if (group.End.Length > 0) _families[i].CutFrom(group.End);
-            if (group.Start.Length > 0) _families[i] = _families[i].CutFrom(group.Start);
+            using IRowView upper = Rows.CutFrom(group.Start);
+            Rows.Dispose();
+            Rows = upper.Fork();
         }
         TransactionsSnapshot open = Transactions.Snapshot().Within(group, Limits);
         Transactions = new OpenTransactions();

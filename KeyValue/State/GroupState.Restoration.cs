@@ -11,8 +11,7 @@ public sealed partial class GroupState
     /// </summary>
     internal static GroupState From(GroupStateSnapshot snapshot, FaultPoints faults)
     {
-        var state = new GroupState(snapshot.Descriptor, snapshot.Limits,
-            Array.ConvertAll(snapshot.Families, family => new OrderedMap(family)))
+        var state = new GroupState(snapshot.Descriptor, snapshot.Limits, snapshot.Rows.Fork())
         {
             LastApplied = snapshot.LastApplied,
             _time = new GroupTime(snapshot.GroupTimeMilliseconds, Term.Zero),
@@ -32,9 +31,9 @@ public sealed partial class GroupState
     internal sealed class Restoration
     {
         public Restoration(GroupDescriptor descriptor, StoreLimits limits, EntryId lastApplied,
-            long groupTimeMilliseconds, uint nextSession, FaultPoints faults)
+            long groupTimeMilliseconds, uint nextSession, IRows rows, FaultPoints faults)
         {
-            State = new GroupState(descriptor, limits)
+            State = new GroupState(descriptor, limits, rows)
             {
                 LastApplied = lastApplied,
                 _time = new GroupTime(groupTimeMilliseconds, lastApplied.Term),
@@ -61,6 +60,6 @@ public sealed partial class GroupState
         public void Add(Session session) => State._sessions.Add(session);
 
         public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header) =>
-            State._families[(int)family].Set(key, value, header);
+            State.Rows.Add(family, key, value, header);
     }
 }

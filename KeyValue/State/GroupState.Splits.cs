@@ -7,27 +7,8 @@ public sealed partial class GroupState
 {
     /// <summary>
     /// The key that splits the group into two parts of about equal size; null if every key would leave one part empty.
-    /// Examines only a few hundred keys, regardless of the group's size.
     /// </summary>
-    public byte[]? MiddleKey()
-    {
-        long half = KeyValueBytes / 2;
-        long best = long.MaxValue;
-        byte[]? middle = null;
-        foreach (OrderedMap family in _families)
-        {
-            int place = PlaceAfter(family, half);
-            for (int near = Math.Max(place - 1, 0); near <= place && near < family.Count; near++)
-            {
-                byte[] key = family.KeyAt(near);
-                long below = BytesBelow(key);
-                if (below == 0 || Math.Abs(below - half) >= best) continue;
-                best = Math.Abs(below - half);
-                middle = key;
-            }
-        }
-        return middle?.AsSpan().ToArray();
-    }
+    public byte[]? MiddleKey() => Rows.MiddleKey();
 
     /// <summary>
     /// Whether a key is a valid split point. A split must pass other checks too before it is answered
@@ -35,24 +16,6 @@ public sealed partial class GroupState
     /// </summary>
     public bool CanSplitAt(ReadOnlySpan<byte> key) =>
         Descriptor.Contains(key) && key.SequenceCompareTo(Descriptor.Start) > 0;
-
-    /// <summary>
-    /// The index of the first key in a column family that is preceded by more than the given number of bytes, counted
-    /// across the whole group.
-    /// </summary>
-    private int PlaceAfter(OrderedMap family, long bytes)
-    {
-        int low = 0, high = family.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            if (BytesBelow(family.KeyAt(middle)) > bytes) high = middle;
-            else low = middle + 1;
-        }
-        return low;
-    }
-
-    private long BytesBelow(byte[] key) => _families.Sum(family => family.BytesBelow(key));
 
     private GroupStateSnapshot? ApplySplit(ReadOnlySpan<byte> bytes, AnswerBatchWriter? answers)
     {
@@ -89,17 +52,12 @@ public sealed partial class GroupState
         ulong version = Descriptor.RangeVersion + 1;
         var descriptor = new GroupDescriptor(split.Group, key, Descriptor.End, version, 1, replicas);
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSplit) ? [] : [.. _sessions.All];
-        long memoryBytes = _sessions.MemoryBytes;
-        var families = new OrderedMapSnapshot[_families.Length];
-        for (int i = 0; i < families.Length; i++)
-        {
-            families[i] = _families[i].CutFrom(key).Snapshot();
-            memoryBytes += families[i].MemoryBytes;
-        }
+        IRowView rows = Rows.CutFrom(key);
+        long memoryBytes = _sessions.MemoryBytes + rows.MemoryBytes;
         Change(Descriptor with { End = key, RangeVersion = version });
         // Both groups keep the sessions, so either can answer a retry of a write from before the split.
         return new GroupStateSnapshot(descriptor, Limits, default, GroupTimeMilliseconds, nextSession: 1, sessions,
-            _sessions.TakeStamp(), families, memoryBytes, [.. _sessions.Forgotten], MergeState.None, Level,
+            _sessions.TakeStamp(), rows, memoryBytes, [.. _sessions.Forgotten], MergeState.None, Level,
             Faults.Has(FaultPoint.VersionRepeatsAfterSplit) ? FirstVersion : _lastVersion,
             SplitTransactions(descriptor));
     }

@@ -69,7 +69,7 @@ public sealed partial class GroupState
     /// <param name="version">The key's current version; 0 if it is missing.</param>
     private bool Holds(in ParsedOperation condition, out ulong version)
     {
-        bool found = _families[(int)condition.Family].TryGet(condition.Key, out byte[]? value, out RowHeader header);
+        bool found = Rows.TryGet(condition.Family, condition.Key, out ReadOnlySpan<byte> value, out RowHeader header);
         version = found ? VersionOf(header) : 0;
         return condition.HasExpected
             ? found && condition.Expected.SequenceEqual(value)

@@ -56,22 +56,21 @@ public sealed partial class GroupState
 
     private void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
-        _families[(int)family].Set(key, value, header);
+        Rows.Set(family, key, value, header);
         _changes?.AddPut(family, key, value, _lastVersion, header.Version);
     }
 
     private void Delete(ColumnFamily family, ReadOnlySpan<byte> key, ulong version)
     {
-        if (_families[(int)family].Remove(key)) _changes?.AddDelete(family, key, _lastVersion, version);
+        if (Rows.Remove(family, key)) _changes?.AddDelete(family, key, _lastVersion, version);
     }
 
     private AnswerStatus Append(in ParsedOperation operation)
     {
-        OrderedMap family = _families[(int)operation.Family];
-        if (!family.TryGet(operation.Key, out byte[]? present)) present = [];
+        Rows.TryGet(operation.Family, operation.Key, out ReadOnlySpan<byte> present, out _);
         if (present.Length + (long)operation.Value.Length > Limits.MaxValueBytes) return AnswerStatus.ValueTooLarge;
         byte[] appended = new byte[present.Length + operation.Value.Length];
-        present.CopyTo(appended, 0);
+        present.CopyTo(appended);
         operation.Value.CopyTo(appended.AsSpan(present.Length));
         Put(operation.Family, operation.Key, appended, new RowHeader(TakeVersion()));
         return AnswerStatus.Ok;
@@ -79,9 +78,9 @@ public sealed partial class GroupState
 
     private Outcome CompareAndSet(in ParsedOperation operation)
     {
-        bool found = _families[(int)operation.Family].TryGet(operation.Key, out byte[]? present);
+        bool found = Rows.TryGet(operation.Family, operation.Key, out ReadOnlySpan<byte> present, out _);
         bool asExpected = found == operation.HasExpected && (!found || operation.Expected.SequenceEqual(present));
-        if (!asExpected) return new Outcome(AnswerStatus.Mismatch, present?.AsSpan().ToArray());
+        if (!asExpected) return new Outcome(AnswerStatus.Mismatch, found ? present.ToArray() : null);
         Store(in operation, new RowHeader(TakeVersion()));
         return AnswerStatus.Ok;
     }

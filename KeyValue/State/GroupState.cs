@@ -6,27 +6,25 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// The replicated state of a group: its keys and values, sessions, group time and descriptor. Applying an entry depends
 /// only on the entry and this state, so the same entries produce the same state and answers on every replica. Not
-/// thread-safe.
+/// thread-safe. Its one owner disposes it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class GroupState
+public sealed partial class GroupState : IDisposable
 {
-    /// <summary>The rows, indexed by column family.</summary>
-    private readonly OrderedMap[] _families;
     private SessionTable _sessions = new();
     private byte[] _encodedDescriptor;
-    private readonly MapWarmer _warmer = new();
     private GroupTime _time;
 
     /// <summary>Collects the changes of the entry being applied; null if nobody watches.</summary>
     private RowChanges? _changes;
 
     public GroupState(GroupDescriptor descriptor, StoreLimits limits)
-        : this(descriptor, limits, [new OrderedMap(), new OrderedMap(), new OrderedMap()])
+        : this(descriptor, limits, new MemoryRows())
     {
     }
 
-    private GroupState(GroupDescriptor descriptor, StoreLimits limits, OrderedMap[] families)
+    /// <param name="rows">Belong to the state from now on.</param>
+    internal GroupState(GroupDescriptor descriptor, StoreLimits limits, IRows rows)
     {
         ArgumentNullException.ThrowIfNull(descriptor);
         ArgumentNullException.ThrowIfNull(limits);
@@ -35,7 +33,7 @@ public sealed partial class GroupState
         Descriptor = descriptor;
         Limits = limits;
         _encodedDescriptor = descriptor.Encode();
-        _families = families;
+        Rows = rows;
     }
 
     public StoreLimits Limits { get; }
@@ -51,57 +49,39 @@ public sealed partial class GroupState
 
     internal FaultPoints Faults { get; init; }
 
+    internal IRows Rows { get; private set; }
+
     public int SessionCount => _sessions.Count;
 
     /// <summary>Keys in all column families.</summary>
-    public long KeyCount => _families.Sum(family => (long)family.Count);
+    public long KeyCount => Rows.Count;
 
     /// <summary>
     /// The exact size of all keys and values. It is the same on every replica that applied the same entries.
     /// </summary>
-    public long KeyValueBytes
-    {
-        get
-        {
-            // No LINQ: this runs after every applied entry.
-            long bytes = 0;
-            foreach (OrderedMap family in _families) bytes += family.KeyValueBytes;
-            return bytes;
-        }
-    }
+    public long KeyValueBytes => Rows.KeyValueBytes;
 
     /// <summary>
     /// The estimated heap use of the keys, values and sessions, including overhead and the content of an incoming
     /// merge.
     /// </summary>
-    public long MemoryBytes
-    {
-        get
-        {
-            long bytes = _sessions.MemoryBytes + Transactions.EncodedBytes + (Merges.Incoming?.NextOffsetBytes ?? 0);
-            foreach (OrderedMap family in _families) bytes += family.MemoryBytes;
-            return bytes;
-        }
-    }
+    public long MemoryBytes => HeaderBytes + Rows.MemoryBytes;
 
     /// <summary>The estimated size of a snapshot if every row had a deadline.</summary>
-    internal long SnapshotBytes
-    {
-        get
-        {
-            const long RowBytes = 24;
-            long bytes = _sessions.MemoryBytes + Transactions.EncodedBytes + (Merges.Incoming?.NextOffsetBytes ?? 0);
-            foreach (OrderedMap family in _families) bytes += family.KeyValueBytes + (RowBytes * family.Count);
-            return bytes;
-        }
-    }
+    internal long SnapshotBytes => HeaderBytes + Rows.KeyValueBytes + (SnapshotFormat.MostRowBytes * Rows.Count);
+
+    /// <summary>The estimated size of everything except the rows.</summary>
+    internal long HeaderBytes =>
+        _sessions.MemoryBytes + Transactions.EncodedBytes + (Merges.Incoming?.NextOffsetBytes ?? 0);
 
     /// <summary>Applies the next entry.</summary>
     /// <param name="answers">
     /// Receives one answer per command, or a single <see cref="AnswerStatus.Malformed"/> if the payload is not a batch.
     /// Other kinds of entries produce no answers. Null if the answers are not needed, as on a follower.
     /// </param>
-    /// <returns>If the entry split the group: the state with which the new group begins. Else null.</returns>
+    /// <returns>
+    /// If the entry split the group: the state with which the new group begins, which the caller disposes. Else null.
+    /// </returns>
     /// <exception cref="InvariantViolationException">
     /// This is not the next entry, or this program is too old for it; nothing was applied.
     /// </exception>
@@ -143,26 +123,29 @@ public sealed partial class GroupState
             || found.KeptBytesAfter(firstUnacknowledged) >= Limits.SessionAnswerBytes;
     }
 
-    /// <summary>An immutable copy of the current state. Costs one reference per session.</summary>
-    public GroupStateSnapshot Snapshot() => SnapshotWith(Array.ConvertAll(_families, family => family.Snapshot()));
+    /// <summary>
+    /// An immutable copy of the current state, which the caller disposes. Costs one reference per session.
+    /// </summary>
+    public GroupStateSnapshot Snapshot() => SnapshotWith(Rows.View());
 
-    /// <summary>Like <see cref="Snapshot"/>, for a reader that says when it is done.</summary>
-    internal StateLoan Lend() => new(SnapshotWith(Array.ConvertAll(_families, family => family.Lend())), _families);
+    /// <summary>Releases the rows. Snapshots stay valid, and so do this state's properties.</summary>
+    public void Dispose() => Rows.Dispose();
+
+    /// <summary>Like <see cref="Snapshot"/>, with the limits of <see cref="IRows.Lend"/>.</summary>
+    internal GroupStateSnapshot Lend() => SnapshotWith(Rows.Lend());
 
     /// <summary>A checksum of the whole state. It uses a loan, so later writes need not copy rows.</summary>
     internal uint Digest()
     {
-        StateLoan loan = Lend();
-        uint digest = loan.Snapshot.Digest();
-        loan.End();
-        return digest;
+        using GroupStateSnapshot loan = Lend();
+        return loan.Digest();
     }
 
-    private GroupStateSnapshot SnapshotWith(OrderedMapSnapshot[] families)
+    private GroupStateSnapshot SnapshotWith(IRowView rows)
     {
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSnapshot) ? [] : [.. _sessions.All];
         return new GroupStateSnapshot(Descriptor, Limits, LastApplied, GroupTimeMilliseconds, _sessions.NextNumber,
-            sessions, _sessions.TakeStamp(), families, MemoryBytes, [.. _sessions.Forgotten], Merges, Level,
+            sessions, _sessions.TakeStamp(), rows, MemoryBytes, [.. _sessions.Forgotten], Merges, Level,
             _lastVersion, Transactions.Snapshot());
     }
 
@@ -181,7 +164,7 @@ public sealed partial class GroupState
 
     private EntryEffects ApplyBatch(ReadOnlySpan<byte> payload, AnswerBatchWriter? answers)
     {
-        if (Prefetch.IsSupported) MapWarmer.FetchEntry(payload);
+        RowHints.FetchEntry(payload);
         // Check the whole framing first, so that a malformed entry changes nothing.
         var framing = new CommandBatchReader(payload);
         while (framing.MoveNext())
@@ -195,10 +178,10 @@ public sealed partial class GroupState
         int answersStart = answers?.Length ?? 0;
         var commands = new CommandBatchReader(payload);
         CommandBatchReader ahead = commands;
-        bool warms = Prefetch.IsSupported && commands.Count > 1;
-        while (commands.MoveNext())
+        bool hints = commands.Count > 1 && Rows.TakesHints;
+        for (int i = 0; commands.MoveNext(); i++)
         {
-            if (warms) WarmNext(payload, ref ahead);
+            if (hints && i % RowHints.Most == 0) HintNext(payload, ref ahead);
             // A split or merge step must be alone in its entry, so that the group's content at that step is
             // unambiguous.
             OperationKind? alone = commands is { Count: 1, Session.IsNone: true }
@@ -211,26 +194,19 @@ public sealed partial class GroupState
             else if (commands.Session.IsNone) ApplyUnsessioned(commands.Operation, answers);
             else Answer(ApplyInSession(in commands), answers, answersStart);
         }
-        _warmer.Clear();
         return new EntryEffects(framing.Count);
     }
 
-    /// <summary>Moves the warmer on to the next command, and refills it when it has run out.</summary>
-    /// <param name="ahead">Positioned before the first command that the warmer has not seen.</param>
-    private void WarmNext(ReadOnlySpan<byte> payload, ref CommandBatchReader ahead)
+    /// <summary>Tells the rows the first key of each of the next commands.</summary>
+    /// <param name="ahead">Positioned before the first command that has not been hinted.</param>
+    private void HintNext(ReadOnlySpan<byte> payload, ref CommandBatchReader ahead)
     {
-        if (!_warmer.HasNext)
+        for (int i = 0; i < RowHints.Most && ahead.MoveNext(); i++)
         {
-            _warmer.Clear();
-            for (int i = 0; i < MapWarmer.Capacity && ahead.MoveNext(); i++)
-            {
-                if (Operation.TryReadFirstKey(ahead.Operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
-                    _warmer.Add(_families[(int)family], payload, key);
-                else _warmer.AddKeyless();
-            }
-            _warmer.FetchRows(payload);
+            if (Operation.TryReadFirstKey(ahead.Operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
+                Rows.Hint(family, payload, key);
         }
-        _warmer.BeginNext();
+        Rows.EndHints(payload);
     }
 
     private void Answer(Outcome outcome, AnswerBatchWriter? answers, int answersStart)

@@ -11,6 +11,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupStateDecoder
 {
     private readonly StoreLimits _limits;
+    private readonly IRows _rows;
     private byte[] _buffer = new byte[4096];
     private int _length;
     private Part _part = Part.Head;
@@ -25,15 +26,20 @@ public sealed partial class GroupStateDecoder
 
     private int _family = -1;
     private ulong _itemsLeft;
-    private readonly byte[] _lastKey;
-    private int _lastKeyLength;
+    private readonly ByteBuffer _lastKey = new();
 
     /// <param name="limits">This store's limits. A snapshot with different ones is refused.</param>
     public GroupStateDecoder(StoreLimits limits)
+        : this(limits, new MemoryRows())
+    {
+    }
+
+    /// <param name="rows">Receive the rows. The caller owns them until it has the complete state.</param>
+    internal GroupStateDecoder(StoreLimits limits, IRows rows)
     {
         ArgumentNullException.ThrowIfNull(limits);
         _limits = limits;
-        _lastKey = new byte[limits.MaxKeyBytes];
+        _rows = rows;
     }
 
     internal FaultPoints Faults { get; init; }
@@ -128,7 +134,7 @@ public sealed partial class GroupStateDecoder
         if (time > long.MaxValue || nextSession == 0 || _sessionsLeft > (uint)_limits.MaxSessions)
             throw Malformed("a number in its header is out of bounds");
         _state = new GroupState.Restoration(GroupDescriptor.Decode(descriptor), _limits,
-            new EntryId(new Term(term), new LogIndex(index)), (long)time, nextSession, Faults);
+            new EntryId(new Term(term), new LogIndex(index)), (long)time, nextSession, _rows, Faults);
         foreach ((GroupId group, uint newest) in forgotten) _state.Forget(group, newest);
         _state.SetLevel(level, lastVersion);
         _state.Add(merges);
@@ -236,7 +242,7 @@ public sealed partial class GroupStateDecoder
         reader.TryByte(out byte family);
         reader.TryUInt64(out _itemsLeft);
         if (family != ++_family) throw Malformed($"column family {family} was found instead of {_family}");
-        _lastKeyLength = 0;
+        _lastKey.Clear();
         _part = Part.Row;
         EndFamilyIfDone();
         return true;
@@ -260,12 +266,12 @@ public sealed partial class GroupStateDecoder
             throw Malformed("a row has an impossible version or deadline");
         if (!reader.TryBytes(keyLength, out ReadOnlySpan<byte> key)) return false;
         if (!reader.TryBytes(valueLength, out ReadOnlySpan<byte> value)) return false;
-        if (key.SequenceCompareTo(_lastKey.AsSpan(0, _lastKeyLength)) <= 0)
+        if (key.SequenceCompareTo(_lastKey.Written) <= 0)
             throw Malformed("its keys are not in order");
         if (!_state.State.Descriptor.Contains(key)) throw Malformed("it holds a key outside of its range");
         _state.Add((ColumnFamily)_family, key, value, new RowHeader(version, (long)deadline));
-        key.CopyTo(_lastKey);
-        _lastKeyLength = key.Length;
+        _lastKey.Clear();
+        _lastKey.Bytes(key);
         _itemsLeft--;
         EndFamilyIfDone();
         count = bytes.Length - reader.Rest.Length;

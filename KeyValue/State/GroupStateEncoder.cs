@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// <remarks>Invariant: within a feature level these bytes never change, because replicas compare their digests.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupStateEncoder
+public sealed class GroupStateEncoder : IDisposable
 {
     private readonly GroupStateSnapshot _snapshot;
     private readonly SnapshotFormat _format;
@@ -49,6 +49,9 @@ public sealed class GroupStateEncoder
         return filled;
     }
 
+    /// <summary>Ends the encoding early. Call it before the snapshot is disposed.</summary>
+    public void Dispose() => _items.Dispose();
+
     private static int Take(ref ReadOnlyMemory<byte> from, Span<byte> target)
     {
         int count = Math.Min(from.Length, target.Length);
@@ -78,12 +81,12 @@ public sealed class GroupStateEncoder
                 yield return true;
             }
         }
-        for (int family = 0; family < _snapshot.Families.Length; family++)
+        for (int family = 0; family < IRows.Families; family++)
         {
             WriteFamily(family);
             yield return true;
-            OrderedMapCursor cursor = _snapshot.Families[family].Cursor();
-            for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
+            using IRowCursor cursor = _snapshot.Rows.Cursor((ColumnFamily)family);
+            for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext())
             {
                 cursor.FetchAhead();
                 WriteRow(cursor.Key, cursor.Value, cursor.Header);
@@ -196,11 +199,11 @@ public sealed class GroupStateEncoder
     {
         _scratch.Clear();
         _scratch.Byte((byte)family);
-        _scratch.UInt64((ulong)_snapshot.Families[family].Count);
+        _scratch.UInt64((ulong)_snapshot.Rows.CountOf((ColumnFamily)family));
         _numbers = _scratch.WrittenMemory;
     }
 
-    private void WriteRow(byte[] key, byte[] value, RowHeader header)
+    private void WriteRow(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, RowHeader header)
     {
         _scratch.Clear();
         _scratch.UInt32((uint)key.Length);

@@ -4,14 +4,14 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// A <see cref="GroupState"/> as it was at one moment; may be read from any thread. It never changes, unless it was
-/// only lent and the loan has ended.
+/// A <see cref="GroupState"/> as it was at one moment; may be read from any thread. Its one owner disposes it
+/// when nothing reads its rows any more.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupStateSnapshot
+public sealed class GroupStateSnapshot : IDisposable
 {
     internal GroupStateSnapshot(GroupDescriptor descriptor, StoreLimits limits, EntryId lastApplied,
-        long groupTimeMilliseconds, uint nextSession, Session[] sessions, long stamp, OrderedMapSnapshot[] families,
+        long groupTimeMilliseconds, uint nextSession, Session[] sessions, long stamp, IRowView rows,
         long memoryBytes, KeyValuePair<GroupId, uint>[] forgotten, MergeState merges, FeatureLevel level,
         ulong lastVersion, TransactionsSnapshot transactions)
     {
@@ -22,7 +22,7 @@ public sealed class GroupStateSnapshot
         NextSession = nextSession;
         Sessions = sessions;
         Stamp = stamp;
-        Families = families;
+        Rows = rows;
         MemoryBytes = memoryBytes;
         Forgotten = forgotten;
         Merges = merges;
@@ -51,7 +51,7 @@ public sealed class GroupStateSnapshot
     /// <summary>No session in the snapshot has a higher stamp.</summary>
     internal long Stamp { get; }
 
-    internal OrderedMapSnapshot[] Families { get; }
+    internal IRowView Rows { get; }
 
     /// <summary>
     /// For a split-off group: the parent's recent changes, for watches. Not part of the encoded snapshot.
@@ -74,21 +74,24 @@ public sealed class GroupStateSnapshot
 
     /// <summary>
     /// This snapshot without the parts that can still change in a frozen group: its log position, members and merge
-    /// state.
+    /// state. The result shares this snapshot's rows, and needs no disposal of its own.
     /// </summary>
     internal GroupStateSnapshot ForMerge() => new(Descriptor.RangeOnly, Limits, default, GroupTimeMilliseconds,
-        NextSession, Sessions, Stamp, Families, MemoryBytes, Forgotten, MergeState.None, Level, LastVersion,
+        NextSession, Sessions, Stamp, Rows, MemoryBytes, Forgotten, MergeState.None, Level, LastVersion,
         Transactions);
 
     /// <summary>CRC-32C of the encoded content: equal on all replicas that applied the same entries. Reads
     /// everything.</summary>
     public uint Digest()
     {
-        var encoder = new GroupStateEncoder(this);
+        using var encoder = new GroupStateEncoder(this);
         byte[] buffer = new byte[64 * 1024];
         uint crc = 0;
         for (int filled = encoder.Fill(buffer); filled > 0; filled = encoder.Fill(buffer))
             crc = Crc32C.Append(crc, buffer.AsSpan(0, filled));
         return crc;
     }
+
+    /// <summary>Releases the rows. The properties stay valid.</summary>
+    public void Dispose() => Rows.Dispose();
 }

@@ -8,38 +8,22 @@ internal static class ImagePage
     /// <summary>Encodes the next rows after a key and family. An empty page is the last.</summary>
     public static ReadOnlyMemory<byte> Read(GroupStateSnapshot image, ReadOnlySpan<byte> key, ColumnFamily family)
     {
-        var cursors = new OrderedMapCursor?[image.Families.Length];
-        for (int i = 0; i < cursors.Length; i++)
-        {
-            OrderedMapCursor cursor = image.Families[i].Cursor();
-            bool found = cursor.SeekAtOrAfter(key);
-            if (found && i <= (int)family && key.SequenceEqual(cursor.Key)) found = cursor.MoveNext();
-            if (found) cursors[i] = cursor;
-        }
+        using var walk = new RowWalk(image.Rows);
+        bool found = walk.Seek(key);
+        while (found && walk.Family <= family && key.SequenceEqual(walk.Row.Key.Span)) found = walk.MoveNext();
+
         int mostBytes = Math.Min(PageBytes, image.Limits.ScanPageBytes);
-        var page = new ByteBuffer((int)Math.Min(mostBytes, image.MemoryBytes));
-        while (FindLowest(cursors) is >= 0 and var next)
+        var page = new ByteBuffer((int)Math.Min(mostBytes, 2 * image.Rows.KeyValueBytes));
+        for (; found; found = walk.MoveNext())
         {
-            BackupRow row = RowAt(cursors[next]!, (ColumnFamily)next, image.GroupTimeMilliseconds);
+            BackupRow row = RowAt(walk.Row, walk.Family, image.GroupTimeMilliseconds);
             if (page.Length > 0 && page.Length + row.MostBytes > mostBytes) break;
             row.Write(page);
-            if (!cursors[next]!.MoveNext()) cursors[next] = null;
         }
         return page.WrittenMemory;
     }
 
-    private static int FindLowest(OrderedMapCursor?[] cursors)
-    {
-        int lowest = -1;
-        for (int i = 0; i < cursors.Length; i++)
-        {
-            if (cursors[i] is not { } cursor) continue;
-            if (lowest < 0 || cursor.Key.AsSpan().SequenceCompareTo(cursors[lowest]!.Key) < 0) lowest = i;
-        }
-        return lowest;
-    }
-
-    private static BackupRow RowAt(OrderedMapCursor cursor, ColumnFamily family, long timeMilliseconds)
+    private static BackupRow RowAt(IRowCursor cursor, ColumnFamily family, long timeMilliseconds)
     {
         RowHeader header = cursor.Header;
         long left = header.DeadlineMilliseconds == 0

@@ -51,8 +51,9 @@ internal sealed class KeyLocks
     public byte[]? FirstWritten(in ReadBatchReader scan)
     {
         if (Count == 0) return null;
-        OrderedMapCursor cursor = (_written ??= Array.ConvertAll(_families!, SortWritten))[(int)scan.Family].Cursor();
-        return cursor.Seek(in scan) ? cursor.Key : null;
+        _written ??= Array.ConvertAll(_families!, SortWritten);
+        using var cursor = new MapRowCursor(_written[(int)scan.Family].Cursor());
+        return cursor.Seek(in scan) ? cursor.Key.ToArray() : null;
     }
 
     public void Take(TransactionContent part) => Change(part, +1);

@@ -46,7 +46,7 @@ public sealed class MergeContent
     internal static MergeContent Of(MergeId merge, GroupStateSnapshot snapshot)
     {
         GroupStateSnapshot content = snapshot.ForMerge();
-        var encoder = new GroupStateEncoder(content);
+        using var encoder = new GroupStateEncoder(content);
         var written = new ByteBuffer();
         byte[] piece = new byte[64 << 10];
         for (int filled = encoder.Fill(piece); filled > 0; filled = encoder.Fill(piece))

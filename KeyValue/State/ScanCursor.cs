@@ -4,21 +4,19 @@ namespace Orleans.Raft.KeyValue;
 internal static class ScanCursor
 {
     /// <summary>Goes to the first key of the scan; false if there is none.</summary>
-    public static bool Seek(this OrderedMapCursor cursor, in ReadBatchReader scan)
+    public static bool Seek(this IRowCursor cursor, in ReadBatchReader scan)
     {
-        bool found = !scan.IsReverse ? cursor.SeekAtOrAfter(scan.Start)
-            : scan.End.IsEmpty ? cursor.SeekLast()
-            : cursor.SeekBefore(scan.End);
-        return found && IsWithin(in scan, cursor.Key);
+        bool found = scan.IsReverse ? cursor.SeekBefore(scan.End) : cursor.SeekAtOrAfter(scan.Start);
+        return found && IsWithin(in scan, cursor.Key.Span);
     }
 
     /// <summary>Goes to the next key of the scan; false if there is none.</summary>
-    public static bool Move(this OrderedMapCursor cursor, in ReadBatchReader scan) =>
-        (scan.IsReverse ? cursor.MovePrevious() : cursor.MoveNext()) && IsWithin(in scan, cursor.Key);
+    public static bool Move(this IRowCursor cursor, in ReadBatchReader scan) =>
+        (scan.IsReverse ? cursor.MovePrevious() : cursor.MoveNext()) && IsWithin(in scan, cursor.Key.Span);
 
     /// <summary>Whether the scan has come to a key or passed it. False if the key is null.</summary>
-    public static bool HasReached(this OrderedMapCursor cursor, in ReadBatchReader scan, byte[]? key) =>
-        key is not null && cursor.Key.AsSpan().SequenceCompareTo(key) is var order
+    public static bool HasReached(this IRowCursor cursor, in ReadBatchReader scan, byte[]? key) =>
+        key is not null && cursor.Key.Span.SequenceCompareTo(key) is var order
         && (scan.IsReverse ? order <= 0 : order >= 0);
 
     private static bool IsWithin(in ReadBatchReader scan, ReadOnlySpan<byte> key) => scan.IsReverse

@@ -48,6 +48,9 @@ internal sealed record SnapshotFormat(uint Version)
     public const int TransactionsBytes = 12;
     public const int EndBytes = 4;
 
+    /// <summary>The size of a row with a version and a deadline, without key and value.</summary>
+    public const int MostRowBytes = 24;
+
     /// <summary>This bit is set in a value's length if the row has a deadline.</summary>
     public const uint HasDeadline = 1U << 31;
 

@@ -511,4 +511,10 @@ internal enum FaultPoint
     /// replaces a node's disk only while it asks to, and all its groups have a majority.
     /// </summary>
     NeededDiskReplaced,
+
+    /// <summary>
+    /// A node forgets the first state of a split-off replica without releasing it. Breaks: every view of rows has an
+    /// owner that disposes it.
+    /// </summary>
+    ViewLeftOpen,
 }

@@ -48,7 +48,8 @@ public sealed class DifferingReplicaTests : IAsyncLifetime
     {
         var found = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Post(new ContinuationInput(_ =>
-            found.SetResult(replica.State.Snapshot().Families[0].TryGet("key"u8, out byte[]? value) ? value : [])));
+            found.SetResult(
+                ((MemoryRows)replica.State.Rows)[ColumnFamily.Default].TryGet("key"u8, out byte[]? value) ? value : [])));
         return found.Task.WaitAsync(RaftTestCluster.Deadline);
     }
 }

@@ -215,6 +215,10 @@ public sealed class Simulation
         RunUntilRest();
         foreach (GroupDescriptor group in _invariants.Groups)
             if (_violations.Count == 0) CompareReplicas(group);
+
+        // The image of an interrupted backup stays for its whole lifetime.
+        RunUntil(() => _cluster.FindOpenViews() is null, PinnedImages.Lifetime + ConvergenceLimit,
+            () => $"every view of rows is disposed ({_cluster.FindOpenViews()})");
     }
 
     private void RunUntilRest() => RunUntil(() => Rest.WhatIsMissing(_cluster, _invariants) is null, ConvergenceLimit,

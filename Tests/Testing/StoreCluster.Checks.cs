@@ -35,4 +35,12 @@ public sealed partial class StoreCluster
     /// <summary>Like <see cref="YoungestReplicaOf"/>, for the earlier of the node's two processes.</summary>
     public Replica? EarlierReplicaOf(NodeName name, GroupId group) =>
         _earlier.GetValueOrDefault(name)?.FindYoungest(group);
+
+    /// <summary>
+    /// Names a node that has more open rows and views than running replicas; null if there is none. That is normal only
+    /// during snapshots, splits, backups and comparisons.
+    /// </summary>
+    public string? FindOpenViews() => Nodes.Values
+        .Select(node => (node.Name, Open: node.States.Owners.Count - node.Replicas.Count(r => r.StopReason is null)))
+        .Where(node => node.Open > 0).Select(node => $"{node.Name} has {node.Open} open").FirstOrDefault();
 }

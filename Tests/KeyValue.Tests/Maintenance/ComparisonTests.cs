@@ -71,11 +71,7 @@ public sealed class ComparisonTests
         Assert.Null(_cluster.ReplicaOn(followers[1]).StopReason);
     }
 
-    private static byte[] StoredValue(Replica replica)
-    {
-        Assert.True(replica.State.Snapshot().Families[0].TryGet("b"u8, out byte[]? value));
-        return value;
-    }
+    private static byte[] StoredValue(Replica replica) => StoredRows.ArrayOf(replica.State, "b"u8)!;
 
     private GroupComparison Check() => _cluster.Run(() => ReplicaCheck.RunAsync(_cluster.CreateClient()))[First]!;
 

@@ -82,13 +82,7 @@ public sealed class StateLoanTests
         RequireOverwrittenInPlace();
     }
 
-    private static byte[] StoredValue(GroupState state, string key)
-    {
-        StateLoan loan = state.Lend();
-        Assert.True(loan.Snapshot.Families[0].TryGet(Bytes.Of(key), out byte[]? value));
-        loan.End();
-        return value;
-    }
+    private static byte[] StoredValue(GroupState state, string key) => StoredRows.ArrayOf(state, Bytes.Of(key))!;
 
     private void BeginSnapshot() =>
         Assert.True(_cluster.Run(() => _leader.AskAsync<bool>(leader => leader.Snapshots.Taking.TryTake())));

@@ -28,7 +28,7 @@ public sealed class LongEntryTests
             List<Answer> expected = [];
             entry.Reset();
             ulong first = sequence + 1;
-            for (int left = random.Next(1, 3 * MapWarmer.Capacity); left > 0; left--)
+            for (int left = random.Next(1, 3 * RowHints.Most); left > 0; left--)
             {
                 byte[] operation = Draw(random, keys, deletesPercent);
                 entry.Add(session, ++sequence, first, operation);

@@ -9,9 +9,9 @@ public sealed class LongReadBatchTests
 
     [Theory]
     [InlineData(2)]
-    [InlineData(MapWarmer.Capacity)]
-    [InlineData(MapWarmer.Capacity + 1)]
-    [InlineData(5 * MapWarmer.Capacity)]
+    [InlineData(RowHints.Most)]
+    [InlineData(RowHints.Most + 1)]
+    [InlineData(5 * RowHints.Most)]
     public void Reads_get_the_same_answers_in_one_batch_as_in_separate_batches(int reads)
     {
         TestGroup group = new TestGroup(end: "9").Raised();
@@ -40,7 +40,7 @@ public sealed class LongReadBatchTests
             var reads = new ReadBatchWriter();
             var entry = new CommandBatchWriter();
             ulong first = sequence + 1;
-            for (int left = random.Next(1, 2 * MapWarmer.Capacity); left > 0; left--)
+            for (int left = random.Next(1, 2 * RowHints.Most); left > 0; left--)
             {
                 byte[] key = Bytes.Of($"{random.Next(Keys)}");
                 reads.AddGet(ColumnFamily.Default, key);

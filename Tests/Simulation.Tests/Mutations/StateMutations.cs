@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests.Replication;
 using Orleans.Raft.KeyValue.Tests.State;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Mutations;
 
@@ -37,6 +38,16 @@ public sealed class StateMutations
     public void Detects_a_snapshot_that_holds_a_later_write() => Mutation.IsFound(
         FaultPoint.LoanEndsBeforeSnapshotIsWritten, "the snapshot holds 'new'",
         faults => new StateLoanTests(faults).A_snapshot_file_does_not_hold_a_write_that_came_while_it_was_written());
+
+    [Fact]
+    public void Detects_a_view_that_is_left_open() => Mutation.IsFound(FaultPoint.ViewLeftOpen,
+        "every view is disposed", faults =>
+    {
+        var cluster = StoreCluster.Start(new StoreClusterOptions { Faults = faults });
+        Replica leader = cluster.Nodes[cluster.LeaderOf(new GroupId(1))!.Value].Find(new GroupId(1))!;
+        Assert.Equal(SplitStatus.Split, cluster.Run(() => leader.SplitAsync("m"u8.ToArray(), new GroupId(2))).Status);
+        cluster.RunUntil(() => cluster.FindOpenViews() is null, TimeSpan.FromSeconds(20), "every view is disposed");
+    });
 
     [Fact]
     public void Detects_key_ownership_checked_on_proposal_instead_of_on_apply() => Mutation.IsFound(

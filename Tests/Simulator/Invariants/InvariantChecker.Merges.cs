@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
@@ -36,7 +37,7 @@ internal sealed partial class InvariantChecker
     {
         MergeRecord merge = Of(frozen.Merge);
         merge.Source ??= group.Group;
-        GroupStateSnapshot snapshot = state.Snapshot();
+        GroupStateSnapshot snapshot = StoredRows.Detach(state);
         uint checksum = MergeContent.Of(frozen.Merge, snapshot).Checksum;
         merge.Content ??= (snapshot, checksum);
         if (merge.Content is var (_, known) && known != checksum)
@@ -51,7 +52,7 @@ internal sealed partial class InvariantChecker
         if (merge.Content is var (_, checksum) && checksum != incoming.Checksum)
             violated($"{node} {group.Group} received data in {incoming.Merge} that differs from the frozen "
                 + $"state of {merge.Source}");
-        return state.Snapshot();
+        return StoredRows.Detach(state);
     }
 
     private void NoteTaken(GroupRecord group, ReplicaRecord record, NodeName node, Replica replica)
@@ -115,23 +116,28 @@ internal sealed partial class InvariantChecker
             state.Apply(replica.Core.Log[next], null);
         }
         GroupStateSnapshot after = state.Snapshot();
-        for (int i = 0; i < after.Families.Length; i++)
+        foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
         {
-            int missing = Missing(after.Families[i], target.Families[i]) + Missing(after.Families[i], source.Families[i]);
-            int expected = target.Families[i].Count + source.Families[i].Count;
-            if (missing > 0 || after.Families[i].Count != expected)
-                violated($"{node} {group.Group} has {after.Families[i].Count} keys of family {i} after completing "
+            int missing = Missing(state.Rows, target.Rows, family) + Missing(state.Rows, source.Rows, family);
+            long expected = target.Rows.CountOf(family) + source.Rows.CountOf(family);
+            long count = after.Rows.CountOf(family);
+            if (missing > 0 || count != expected)
+                violated($"{node} {group.Group} has {count} keys of family {(int)family} after completing "
                     + $"{merge}; {expected} were expected, and {missing} of them are missing or changed");
         }
         CheckSessions(group, node, merge, after, target, source);
     }
 
-    private static int Missing(OrderedMapSnapshot map, OrderedMapSnapshot expected)
+    private static int Missing(IRows rows, IRowView expected, ColumnFamily family)
     {
         int missing = 0;
-        OrderedMapCursor cursor = expected.Cursor();
-        for (bool isAt = cursor.SeekFirst(); isAt; isAt = cursor.MoveNext())
-            if (!map.TryGet(cursor.Key, out byte[]? value) || !value.AsSpan().SequenceEqual(cursor.Value)) missing++;
+        using IRowCursor cursor = expected.Cursor(family);
+        for (bool isAt = cursor.SeekAtOrAfter([]); isAt; isAt = cursor.MoveNext())
+        {
+            if (!rows.TryGet(family, cursor.Key.Span, out ReadOnlySpan<byte> value, out _)
+                || !value.SequenceEqual(cursor.Value.Span))
+                missing++;
+        }
         return missing;
     }
 

@@ -1,0 +1,78 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Keeps the states of a node's replicas durable. A state is stored by a checkpoint, which ends in a snapshot file. The
+/// node's log then records that file, and only from then on may it drop the entries that the file covers. Thread-safe.
+/// </summary>
+internal interface IStateStorage
+{
+    /// <summary>Counts the rows and views of these states.</summary>
+    RowOwners Owners { get; }
+
+    /// <summary>Makes a state without rows or sessions.</summary>
+    GroupState Create(GroupDescriptor descriptor, StoreLimits limits);
+
+    /// <summary>Opens the state that a replica's recorded snapshot stands for.</summary>
+    /// <exception cref="CorruptionException">The stored state is not what was written.</exception>
+    Task<GroupState> OpenAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits);
+
+    /// <summary>Captures a state for a checkpoint. Call it within the replica's turn.</summary>
+    ICheckpoint BeginCheckpoint(IReplicaStorage storage, GroupState state);
+
+    /// <summary>
+    /// Chooses what to send to a follower; null if a checkpoint must be taken first. Call it within the replica's turn.
+    /// </summary>
+    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state);
+
+    /// <summary>Prepares for the snapshot that begins with a chunk.</summary>
+    IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits);
+
+    /// <summary>Deletes the states of a group's replicas up to an id, once their removal is durable.</summary>
+    void Delete(GroupId group, ReplicaId replica);
+}
+
+/// <summary>A state on its way to the disk. Dispose it within the replica's turn, when the writing has ended.</summary>
+internal interface ICheckpoint : IDisposable
+{
+    /// <summary>Stores the state, and returns the file for the log to record.</summary>
+    /// <exception cref="DiskException">The state could not be stored. The earlier checkpoint is still valid.</exception>
+    Task<SnapshotFile> WriteAsync();
+}
+
+/// <summary>A state in <see cref="SnapshotFormat"/>, for a follower. Calls must not overlap.</summary>
+internal interface IStateTransfer : IAsyncDisposable
+{
+    EntryId Last { get; }
+
+    /// <summary>The length of the content; known after the first read.</summary>
+    long LengthBytes { get; }
+
+    /// <summary>The CRC-32C of the content; known after the first read.</summary>
+    uint Checksum { get; }
+
+    Task<ReadOnlyMemory<byte>> ReadAsync(long offset, int mostBytes);
+}
+
+/// <summary>
+/// A leader's state that arrives in <see cref="SnapshotFormat"/>. Calls must not overlap. Disposing discards the state
+/// unless it was adopted.
+/// </summary>
+internal interface IStateInstallation : IAsyncDisposable
+{
+    /// <exception cref="InvalidDataException">The content is malformed.</exception>
+    Task AddAsync(ReadOnlyMemory<byte> part);
+
+    /// <summary>The state, once all parts were added.</summary>
+    /// <exception cref="InvalidDataException">The content is cut short.</exception>
+    GroupState Complete();
+
+    /// <summary>Makes the complete state durable, in a file that the log's next write can record.</summary>
+    /// <exception cref="InvalidDataException">The content is not what the leader announced.</exception>
+    Task FinishAsync();
+
+    /// <summary>Makes the caller the owner of the state.</summary>
+    void Adopt();
+}

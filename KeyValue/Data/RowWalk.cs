@@ -1,0 +1,52 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Walks forwards through all column families of a view, by key and then by family.</summary>
+internal sealed class RowWalk : IDisposable
+{
+    // Null for a family that has no more rows.
+    private readonly IRowCursor?[] _cursors = new IRowCursor?[IRows.Families];
+    private readonly IRowView _view;
+
+    public RowWalk(IRowView view) => _view = view;
+
+    public ColumnFamily Family { get; private set; }
+
+    public IRowCursor Row => _cursors[(int)Family]!;
+
+    /// <summary>Goes to the first row whose key is not below the given one; false if there is none.</summary>
+    public bool Seek(ReadOnlySpan<byte> key)
+    {
+        for (int i = 0; i < _cursors.Length; i++)
+            if (!(_cursors[i] ??= _view.Cursor((ColumnFamily)i)).SeekAtOrAfter(key)) End(i);
+        return FindLowest();
+    }
+
+    public bool MoveNext()
+    {
+        if (!Row.MoveNext()) End((int)Family);
+        return FindLowest();
+    }
+
+    public void Dispose()
+    {
+        for (int i = 0; i < _cursors.Length; i++) End(i);
+    }
+
+    private void End(int family)
+    {
+        _cursors[family]?.Dispose();
+        _cursors[family] = null;
+    }
+
+    private bool FindLowest()
+    {
+        IRowCursor? lowest = null;
+        for (int i = 0; i < _cursors.Length; i++)
+        {
+            if (_cursors[i] is not { } cursor) continue;
+            if (lowest is null || cursor.Key.Span.SequenceCompareTo(lowest.Key.Span) < 0)
+                (lowest, Family) = (cursor, (ColumnFamily)i);
+        }
+        return lowest is not null;
+    }
+}
