@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.KeyValue.RocksDb;
 
 namespace Orleans.Raft.Embedded;
 
@@ -208,6 +209,8 @@ public sealed partial class EmbeddedCluster
             ReplicaWanted = group => _ = OpenWantedAsync(name, group),
             IsMeasured = true,
             Memory = _memory,
+            Engine = _options.Engine,
+            DiskEngine = RocksDbEngine.Instance,
             NodesOnDisk = _options.OpenStorage is null ? () => _nodes.Count : null,
         }, _ => Task.FromResult(opened.Storage), _network.For(name));
         if (_options.StartsWithoutMajority) node.StopWaitingForOthers();

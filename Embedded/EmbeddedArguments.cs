@@ -40,6 +40,8 @@ internal sealed class EmbeddedArguments
     private readonly Option<bool> _noFlush = new("--no-fsync") { Description =
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
 
+    private readonly Option<StoreEngine?> _engine = new("--engine")
+    { Description = "Where the nodes keep their rows. A store of the other engine is converted (default: it is kept)." };
     private readonly Option<bool> _withoutMajority = new("--without-majority")
     {
         Description = "Start even if most nodes have lost their data, so that 'recover' can be used."
@@ -49,8 +51,7 @@ internal sealed class EmbeddedArguments
         new RootCommand("Orleans.Raft, embedded: a durable cluster in one process, with a shell.")
     {
         _data, _nodes, _groups, _splitAt, _zones, _replicas, _splitSize, _mergeSize, _goneAfter, _moves, _noBalance,
-        _noFlush,
-        _withoutMajority, NoColor, Verbose,
+        _noFlush, _engine, _withoutMajority, NoColor, Verbose,
     };
 
     public RootCommand Root { get; }
@@ -81,6 +82,7 @@ internal sealed class EmbeddedArguments
                 MaxMoves = parsed.GetValue(_moves),
             },
         },
+        Engine = parsed.GetValue(_engine),
         FlushToDisk = !parsed.GetValue(_noFlush),
         StartsWithoutMajority = parsed.GetValue(_withoutMajority),
         LoggerFactory = loggers,

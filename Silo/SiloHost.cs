@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Server;
 using Orleans.Raft.Storage;
 
@@ -87,6 +88,8 @@ internal static class SiloHost
         raft.SplitKeys = formation.SplitKeys;
         raft.Zone = settings.Zone;
         raft.Controller = settings.Controller;
+        raft.Engine = storage.Engine;
+        raft.DiskEngine = RocksDbEngine.Instance;
         raft.LogSegmentBytes = storage.LogSegmentBytes;
         raft.Replica = raft.Replica with
         {

@@ -47,6 +47,8 @@ public sealed class NodeStorage : INodeStorage
 
     public ulong? Written => _log.Written;
 
+    IDisk? INodeStorage.Disk => _disk;
+
     public TimeSpan SlowestFlush => _journal.Stall.LongestOfLastMinute;
 
     public StorageStatus Status => new(

@@ -79,6 +79,9 @@ internal sealed class ClusterAdministration(
         DiskReserveBytes = node.DiskReserveBytes,
         MemoryLimitBytes = node.MemoryLimitBytes,
         MemoryRoomBytes = node.MemoryRoomBytes,
+        Engine = node.EngineDiskBytes is { } bytes
+            ? new EngineHealth(bytes, node.EngineCacheBytes, node.CacheHits, node.CacheMisses, node.EngineSlowsWrites)
+            : null,
         SlowestFlush = node.SlowestFlush,
         ClockOffset = node.ClockOffset,
         CertificateEnd = node.CertificateEnd,

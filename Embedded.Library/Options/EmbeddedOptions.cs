@@ -45,6 +45,12 @@ public sealed record EmbeddedOptions
     /// </summary>
     public bool FlushToDisk { get; init; } = true;
 
+    /// <summary>
+    /// Where the nodes keep their rows. A data directory of the other engine is converted at the start. Default null:
+    /// a directory keeps its engine.
+    /// </summary>
+    public StoreEngine? Engine { get; init; }
+
     /// <summary>Whether the store starts even if most nodes have lost their data, so that it can be sent a
     /// <see cref="RecoverRequest"/>. Default false.</summary>
     public bool StartsWithoutMajority { get; init; }
@@ -92,6 +98,7 @@ public sealed record EmbeddedOptions
         if (Zones is { } zones && (zones.Count < Nodes || zones.Count > MaxNodes))
             problems.Add($"--zones names {zones.Count} zones for {Nodes} nodes; name one for each, empty for none, and "
                 + $"{MaxNodes} at most.");
+        if (Engine is { } engine && !Enum.IsDefined(engine)) problems.Add($"--engine is {engine}; use Disk or Memory.");
         problems.AddRange(Client.Validate());
         problems.AddRange(Replica.Validate());
         problems.AddRange(Controller.Validate());

@@ -112,6 +112,22 @@ public sealed record NodeStatusMessage(
 
     [Id(13)]
     public long? MemoryRoomBytes { get; init; }
+
+    /// <summary>Null if the node keeps its rows in memory.</summary>
+    [Id(14)]
+    public long? EngineDiskBytes { get; init; }
+
+    [Id(15)]
+    public long EngineCacheBytes { get; init; }
+
+    [Id(16)]
+    public long CacheHits { get; init; }
+
+    [Id(17)]
+    public long CacheMisses { get; init; }
+
+    [Id(18)]
+    public bool EngineSlowsWrites { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

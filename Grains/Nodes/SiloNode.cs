@@ -160,6 +160,8 @@ public sealed class SiloNode : IAsyncDisposable
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
             Memory = Options.Memory,
+            Engine = Options.Engine,
+            DiskEngine = Options.DiskEngine,
             HasOlderHosts = Options.KeepFormats ? () => true : Options.Slots is null ? null : _versions.HasOlderSilo,
         }), context => Options.OpenStorage(Name, context), _network);
     }

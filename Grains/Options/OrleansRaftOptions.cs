@@ -98,6 +98,16 @@ public sealed class OrleansRaftOptions
     public bool KeepFormats { get; set; }
 
     /// <summary>
+    /// Where this silo keeps its rows. A data directory of the other engine is converted at the start. Default null: a
+    /// directory keeps its engine. Slots ignore this.
+    /// </summary>
+    public StoreEngine? Engine { get; set; }
+
+    /// <inheritdoc cref="StoreNodeOptions.DiskEngine"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DiskEngine? DiskEngine { get; set; }
+
+    /// <summary>
     /// Whether the application's grains depend on the store. If so, the host starts and stops the node, and during
     /// shutdown the silo's replicas keep working until all grains have been deactivated.
     /// </summary>

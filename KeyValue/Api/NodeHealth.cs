@@ -19,6 +19,9 @@ public sealed record NodeHealth(string Version)
     /// <summary>The memory that further data may take. Writes are refused while this is negative.</summary>
     public long? MemoryRoomBytes { get; init; }
 
+    /// <summary>Null if the node keeps its rows in memory.</summary>
+    public EngineHealth? Engine { get; init; }
+
     /// <summary>The longest flush of the last minute, including one that is under way.</summary>
     public TimeSpan? SlowestFlush { get; init; }
 

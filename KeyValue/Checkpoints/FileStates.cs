@@ -9,11 +9,17 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
 {
     public RowOwners Owners { get; } = new();
 
+    public EngineAccess? Engine => null;
+
+    public bool KeepsInMemory(GroupId group) => true;
+
     public GroupState Create(GroupDescriptor descriptor, StoreLimits limits) =>
         new(descriptor, limits, new MemoryRows(Owners)) { Faults = faults };
 
     public Task<GroupState> OpenAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits) =>
-        SnapshotFiles.LoadAsync(storage, file, limits, faults, memory, Owners);
+        CheckpointFile.Is(file)
+            ? Task.FromException<GroupState>(EngineDamage.Found($"the folder '{DiskEngine.Folder}' is missing"))
+            : SnapshotFiles.LoadAsync(storage, file, limits, faults, memory, Owners);
 
     public ICheckpoint BeginCheckpoint(IReplicaStorage storage, GroupState state) =>
         new Checkpoint(storage, state.Lend());
@@ -29,8 +35,16 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
     {
     }
 
+    public void Tick(TimeSpan now)
+    {
+    }
+
+    public Task CloseAsync() => Task.CompletedTask;
+
     private sealed class Checkpoint(IReplicaStorage storage, GroupStateSnapshot loan) : ICheckpoint
     {
+        public bool WritesInPlace => false;
+
         public Task<SnapshotFile> WriteAsync() => SnapshotFiles.WriteAsync(storage, loan, loan.LastApplied);
 
         public void Dispose() => loan.Dispose();

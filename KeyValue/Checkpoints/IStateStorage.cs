@@ -12,10 +12,19 @@ internal interface IStateStorage
     /// <summary>Counts the rows and views of these states.</summary>
     RowOwners Owners { get; }
 
+    /// <summary>Null unless the node keeps its rows on disk.</summary>
+    EngineAccess? Engine { get; }
+
+    /// <summary>Whether a group's rows stay in memory, so that a snapshot that arrives needs room for all.</summary>
+    bool KeepsInMemory(GroupId group);
+
     /// <summary>Makes a state without rows or sessions.</summary>
     GroupState Create(GroupDescriptor descriptor, StoreLimits limits);
 
-    /// <summary>Opens the state that a replica's recorded snapshot stands for.</summary>
+    /// <summary>
+    /// Opens the state that a replica's recorded snapshot stands for, or a later one whose entry is in its log. A state
+    /// of another engine is converted first.
+    /// </summary>
     /// <exception cref="CorruptionException">The stored state is not what was written.</exception>
     Task<GroupState> OpenAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits);
 
@@ -32,11 +41,23 @@ internal interface IStateStorage
 
     /// <summary>Deletes the states of a group's replicas up to an id, once their removal is durable.</summary>
     void Delete(GroupId group, ReplicaId replica);
+
+    /// <summary>Starts the work that is due. Call it only while the node's log works. One caller at a time.</summary>
+    void Tick(TimeSpan now);
+
+    /// <summary>Closes the engine. From the call on, its states can be neither read nor stored.</summary>
+    Task CloseAsync();
 }
 
 /// <summary>A state on its way to the disk. Dispose it within the replica's turn, when the writing has ended.</summary>
 internal interface ICheckpoint : IDisposable
 {
+    /// <summary>
+    /// Whether the writing changes the stored state before the log records it. The replica's own log must then be
+    /// durable up to the state's last entry first.
+    /// </summary>
+    bool WritesInPlace { get; }
+
     /// <summary>Stores the state, and returns the file for the log to record.</summary>
     /// <exception cref="DiskException">The state could not be stored. The earlier checkpoint is still valid.</exception>
     Task<SnapshotFile> WriteAsync();
@@ -47,7 +68,7 @@ internal interface IStateTransfer : IAsyncDisposable
 {
     EntryId Last { get; }
 
-    /// <summary>The length of the content; known after the first read.</summary>
+    /// <summary>The length of the content; may be 0 until the first read has ended.</summary>
     long LengthBytes { get; }
 
     /// <summary>The CRC-32C of the content; known after the first read.</summary>

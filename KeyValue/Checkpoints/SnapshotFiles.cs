@@ -58,14 +58,18 @@ internal static class SnapshotFiles
     }
 
     /// <summary>Writes a state to a new snapshot file. The file is not recorded in the log yet.</summary>
+    /// <param name="disk">Reads the rows on a worker; null if they are in memory.</param>
     /// <exception cref="DiskException">The file could not be written and was discarded.</exception>
-    public static async Task<SnapshotFile> WriteAsync(IReplicaStorage storage, GroupStateSnapshot state, EntryId last)
+    public static async Task<SnapshotFile> WriteAsync(
+        IReplicaStorage storage, GroupStateSnapshot state, EntryId last, IRowsOnDisk? disk = null)
     {
         using var encoder = new GroupStateEncoder(state);
         byte[] piece = new byte[PieceBytes];
         await using ISnapshotWriter writer = await storage.CreateSnapshotAsync(last);
-        for (int filled = encoder.Fill(piece); filled > 0; filled = encoder.Fill(piece))
+        while ((disk is null ? Fill() : await disk.RunAsync(Fill)) is > 0 and var filled)
             await writer.WriteAsync(piece.AsMemory(0, filled));
         return await writer.FinishAsync();
+
+        int Fill() => encoder.Fill(piece);
     }
 }

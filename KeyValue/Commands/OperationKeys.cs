@@ -23,6 +23,8 @@ internal ref struct OperationKeys
 
     public readonly ReadOnlySpan<byte> Key => _part.Key;
 
+    public readonly ColumnFamily Family => _part.Family;
+
     /// <summary>Goes to the next key; false at the end.</summary>
     public bool MoveNext()
     {

@@ -24,6 +24,9 @@ internal interface IRows : IDisposable
     /// <summary>Whether <see cref="Hint"/> may be called.</summary>
     bool TakesHints { get; }
 
+    /// <summary>Null if all rows are in memory.</summary>
+    IRowsOnDisk? OnDisk { get; }
+
     /// <summary>Counts the rows that have a deadline.</summary>
     long CountDeadlines();
 
@@ -34,7 +37,7 @@ internal interface IRows : IDisposable
     /// <param name="found">Receives arrays that must not be changed, until it holds <paramref name="most"/>.</param>
     void FindDue(ColumnFamily family, long timeMilliseconds, int most, List<byte[]> found);
 
-    /// <param name="value">Valid until the next call; empty if the row is missing.</param>
+    /// <param name="value">Valid until this thread uses any rows again; empty if the row is missing.</param>
     bool TryGet(ColumnFamily family, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out RowHeader header);
 
     /// <summary>Sets a row. The key and the value are copied.</summary>

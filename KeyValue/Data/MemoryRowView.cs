@@ -17,6 +17,8 @@ internal sealed class MemoryRowView : IRowView
         owners?.Add();
     }
 
+    public static IRowView Empty { get; } = new MemoryRows().View();
+
     public long MemoryBytes => _families.Sum(family => family.MemoryBytes);
 
     public long KeyValueBytes => _families.Sum(family => family.Root.Bytes);

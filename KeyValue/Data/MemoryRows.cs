@@ -29,6 +29,8 @@ internal sealed class MemoryRows : IRows
 
     public bool TakesHints => Prefetch.IsSupported;
 
+    public IRowsOnDisk? OnDisk => null;
+
     public OrderedMap this[ColumnFamily family] => _families[(int)family];
 
     public long CountDeadlines() => _families.Sum(family => (long)family.CountDeadlines());

@@ -27,6 +27,25 @@ internal sealed class RowWalk : IDisposable
         return FindLowest();
     }
 
+    /// <summary>Finds <see cref="IRows.MiddleKey"/> by reading half of a view.</summary>
+    public static byte[]? FindMiddleKey(IRowView view)
+    {
+        using var walk = new RowWalk(view);
+        long half = view.KeyValueBytes / 2, below = 0, belowMiddle = 0;
+        byte[]? middle = null;
+        for (bool found = walk.Seek([]); found; found = walk.MoveNext())
+        {
+            // The same key may follow in another column family.
+            if (!walk.Row.Key.Span.SequenceEqual(middle))
+            {
+                if (belowMiddle > 0 && below - half >= half - belowMiddle) break;
+                (middle, belowMiddle) = (walk.Row.Key.ToArray(), below);
+            }
+            below += walk.Row.Key.Length + walk.Row.Value.Length;
+        }
+        return belowMiddle > 0 ? middle : null;
+    }
+
     public void Dispose()
     {
         for (int i = 0; i < _cursors.Length; i++) End(i);

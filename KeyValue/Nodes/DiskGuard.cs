@@ -10,6 +10,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options, SpaceGuard space)
 {
+    private const long MostMergedBytes = 512 << 20;
+
     /// <summary>Old files are deleted a little after the snapshot that replaces them.</summary>
     private static readonly TimeSpan ShrinkDelay = TimeSpan.FromMilliseconds(500);
 
@@ -79,6 +81,10 @@ internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options
     {
         Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
         ReplicaSpace[] uses = Array.ConvertAll(replicas, replica => replica.Snapshots.Taking.Space);
+        // The engine needs room to merge some of its files. It may use the room that is kept for two snapshots.
+        long merged = Math.Min(node.States.Engine?.Engine.Status.DiskBytes ?? 0, MostMergedBytes);
+        long beyond = Math.Max(0, merged - (2 * uses.Select(use => use.StateBytes).DefaultIfEmpty().Max()));
+        found = found with { LogReserveBytes = found.LogReserveBytes + beyond };
         var budget = new SpaceBudget(found, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
         _budget = budget;
         if (budget.RoomBytes < 0 && !IsFull) Change(SpaceState.Shrinking);

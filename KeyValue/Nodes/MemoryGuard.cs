@@ -96,9 +96,30 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     private MemoryUse Use(Replica[] replicas)
     {
-        var use = new MemoryUse(replicas.Sum(replica => replica.MemoryBytes), replicas.Sum(replica => replica.LogBytes),
-            replicas.Select(replica => replica.MemoryBytes).DefaultIfEmpty().Max(), options.Replica.NodeLogBytes);
+        // Unsaved changes count as log, because a checkpoint frees both.
+        long[] data = Array.ConvertAll(replicas, replica => replica.LastingBytes);
+        EngineAccess? engine = node.States.Engine;
+        var use = new MemoryUse(data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(),
+            engine is null ? options.Replica.NodeLogBytes : EngineBudgetOf(_budget).LogBytes(options.Replica),
+            engine?.Cache.Bytes ?? 0);
         return _starting.IsOver ? use : _starting.Include(use);
+    }
+
+    private static long FreedBytesOf(Replica replica) => replica.LogBytes + (replica.UnsavedBytes ?? 0);
+
+    private EngineBudget EngineBudgetOf(MemoryBudget? budget)
+    {
+        long bound = EngineBudget.BoundOf(options.Replica, options.Memory);
+        // An application that needs the memory gets the caches' share, but the logs keep room to work.
+        return new EngineBudget(Math.Clamp(budget?.LimitBytes ?? bound, bound / 4, bound) / (budget?.Nodes ?? 1));
+    }
+
+    private void LimitCaches(MemoryUse use, MemoryBudget? budget)
+    {
+        if (node.States.Engine is not { } engine) return;
+        (long rows, long blocks) = EngineBudgetOf(budget).CacheBytes(options.Replica, use.DataBytes);
+        engine.Cache.Limit(options.RowCacheBytes ?? rows);
+        engine.Engine.LimitCache(blocks);
     }
 
     private async Task MeasureAsync(TimeSpan now)
@@ -111,8 +132,10 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             MemoryBudget? budget = _budget = Measure(use);
             long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
             Volatile.Write(ref _logLimitBytes, logLimit);
+            LimitCaches(use, budget);
             long stored = replicas.Sum(replica => replica.SnapshotBytes);
-            if (stored > SnapshotOverheadBytes) Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
+            if (stored > SnapshotOverheadBytes && node.States.Engine is null)
+                Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
             long logRoom = (logLimit * 3 / 4) - use.LogBytes;
             bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas);
@@ -149,10 +172,11 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         int underWay = replicas.Count(replica => replica.Snapshots.Taking.IsUnderWay);
         if (underWay >= MostSnapshotsAtOnce) return true;
         // While a long log is being replaced, a snapshot for a much shorter one is not worth its cost.
-        long least = replicas.Select(replica => replica.LogBytes).DefaultIfEmpty().Max() / 4;
+        long least = replicas.Select(FreedBytesOf).DefaultIfEmpty().Max() / 4;
         foreach (Replica replica in replicas
-            .Where(replica => replica.LogBytes > least && !replica.Snapshots.Taking.IsUnderWay)
-            .OrderByDescending(replica => (double)replica.LogBytes / (replica.SnapshotBytes + SnapshotOverheadBytes)))
+            .Where(replica => FreedBytesOf(replica) > least && !replica.Snapshots.Taking.IsUnderWay)
+            .OrderByDescending(replica =>
+                (double)FreedBytesOf(replica) / (replica.CheckpointBytes + SnapshotOverheadBytes)))
         {
             if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryShortenLog()) == true)
                 return true;

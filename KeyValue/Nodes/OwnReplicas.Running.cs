@@ -4,6 +4,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed partial class OwnReplicas
 {
     private readonly Alarms _alarms = new();
+    private readonly DamageReports _damageReports = new(node);
     private bool _wasTroubled;
     private long _logBytes;
 
@@ -27,6 +28,12 @@ internal sealed partial class OwnReplicas
         foreach (Replica replica in TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
         _wasTroubled = isTroubled;
+        _damageReports.Tick(now);
+    }
+
+    public void StopRunning(string reason)
+    {
+        foreach (Replica replica in TakeAwake(all: true)) replica.Stop(reason);
     }
 
     public void SetAlarm(Replica replica, TimeSpan? time) => _alarms.Set(replica, time);

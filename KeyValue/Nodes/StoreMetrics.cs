@@ -44,6 +44,12 @@ public sealed class StoreMetrics : IDisposable
         SpaceGauge("raft.memory_room_bytes", static space => space.Memory.Budget?.RoomBytes);
         SpaceGauge("raft.disk_free_bytes", static space => space.Disk.Budget?.FreeBytes);
         SpaceGauge("raft.disk_reserve_bytes", static space => space.Disk.Budget?.ReserveBytes);
+        EngineGauge("raft.engine_disk_bytes", "By", static engine => engine.Engine.Status.DiskBytes);
+        EngineGauge("raft.engine_cache_bytes", "By", static engine => engine.Health().CacheBytes);
+        EngineGauge("raft.engine_slowing_nodes", "{node}", static engine => engine.Engine.Status.SlowsWrites ? 1 : 0);
+        EngineCount("raft.cache_hit_keys", "{key}", static engine => engine.Hits);
+        EngineCount("raft.cache_missed_keys", "{key}", static engine => engine.Misses);
+        EngineCount("raft.unfetched_keys", "{key}", static engine => engine.Unfetched);
         _meter.CreateObservableGauge("raft.log_bytes", () => Of(_node.Storage.Status.LogBytes), "By");
         _meter.CreateObservableGauge("raft.snapshot_files", () => Of(_node.Storage.Status.SnapshotFiles), "{file}");
         _meter.CreateObservableGauge("raft.flush_stall_seconds",
@@ -60,6 +66,15 @@ public sealed class StoreMetrics : IDisposable
 
     private void SpaceGauge(string name, Func<SpaceGuard, long?> read) => _meter.CreateObservableGauge(name,
         IEnumerable<Measurement<long>> () => read(_node.Space) is { } bytes ? [Of(bytes)] : [], "By");
+
+    private void EngineGauge(string name, string unit, Func<EngineAccess, long> read) =>
+        _meter.CreateObservableGauge(name, () => OfEngine(read), unit);
+
+    private void EngineCount(string name, string unit, Func<EngineAccess, long> read) =>
+        _meter.CreateObservableCounter(name, () => OfEngine(read), unit);
+
+    private IEnumerable<Measurement<long>> OfEngine(Func<EngineAccess, long> read) =>
+        _node.States.Engine is { } engine ? [Of(read(engine))] : [];
 
     private Measurement<long> Of(long value) => new(value, _tag);
 }

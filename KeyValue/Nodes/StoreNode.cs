@@ -44,7 +44,6 @@ public sealed partial class StoreNode : IAsyncDisposable
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
         Space = new SpaceGuard(this, options);
-        States = new FileStates(Space.Memory, options.Faults);
         Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
 
@@ -104,7 +103,8 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     internal SpaceGuard Space { get; }
 
-    internal IStateStorage States { get; }
+    /// <summary>Is set before the node starts to work.</summary>
+    internal IStateStorage States { get; private set; } = null!;
 
     internal ReplicaOptions ReplicaOptions => _options.Replica;
 
@@ -155,9 +155,11 @@ public sealed partial class StoreNode : IAsyncDisposable
             Logger = options.Logger,
             Faults = options.Faults,
         });
+        IStateStorage? states = null;
         try
         {
             var node = new StoreNode(options, MakePlan(options, storage.Formation), storage, network);
+            node.States = states = await EngineChoice.OpenAsync(options, storage, node.Space.Memory);
             node.Formed = node.WatchFormationAsync(isNewFolder);
             node._formation.Start();
             if (options.IsMeasured) node._metrics = new StoreMetrics(node);
@@ -165,14 +167,15 @@ public sealed partial class StoreNode : IAsyncDisposable
         }
         catch
         {
+            if (states is not null) await states.CloseAsync();
             await storage.DisposeAsync();
             throw;
         }
     }
 
-    /// <summary>Why this node has stopped taking part (it has an older copy of its directory, was expelled, or has too
-    /// little memory to start); null if it has not.</summary>
-    public string? Refusal => Folders.Refusal ?? Space.Memory.Failure;
+    /// <summary>Why this node has stopped taking part (it has an older copy of its directory, was expelled, has too
+    /// little memory to start, or its engine has failed); null if it has not.</summary>
+    public string? Refusal => Folders.Refusal ?? Space.Memory.Failure ?? States.Engine?.Failure?.Message;
 
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
     public string? WhyShortOfSpace => Space.Problem ?? Space.Warning;
@@ -183,6 +186,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// </summary>
     public void Tick()
     {
+        if (States.Engine?.Failure is { } failure) _replicas.StopRunning($"its engine failed: {failure.Message}");
         // Send no liveness frames, so that the other nodes treat this one as down.
         if (Refusal is not null) return;
         TimeSpan now = Now;
@@ -200,6 +204,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit;
         _control?.Tick(now);
         if (!hasFailed) Space.Tick(now);
+        if (!hasFailed) States.Tick(now);
         _replicas.Tick(now, isTroubled);
     }
 
@@ -258,7 +263,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         string? problem = storage.Failure?.Message
             ?? (IsDismissed ? "it was removed from the cluster; stop it" : null)
             ?? Refusal ?? DescribeStall() ?? Space.Problem
-            ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
+            ?? States.Engine?.Damage?.Message ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
         return new NodeStatus(Name, IsUp: true, storage.LogBytes, storage.SnapshotFiles,
             Replicas.Sum(r => r.MemoryBytes), problem)
         {
@@ -268,6 +273,7 @@ public sealed partial class StoreNode : IAsyncDisposable
                 DiskReserveBytes = Space.Disk.Budget?.ReserveBytes,
                 MemoryLimitBytes = Space.Memory.Budget?.LimitBytes,
                 MemoryRoomBytes = Space.Memory.Budget?.RoomBytes,
+                Engine = States.Engine?.Health(),
                 Notice = Space.Warning,
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
@@ -295,7 +301,9 @@ public sealed partial class StoreNode : IAsyncDisposable
         _metrics?.Dispose();
         Space.Memory.Stop();
         StopReplicas("its node was killed");
+        Task closing = States.CloseAsync();
         await Storage.CrashAsync();
+        await closing;
     }
 
     public async ValueTask DisposeAsync()
@@ -303,6 +311,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _metrics?.Dispose();
         Space.Memory.Stop();
         StopReplicas("its node is stopping");
+        await States.CloseAsync();
         await Storage.DisposeAsync();
     }
 

@@ -132,6 +132,22 @@ public sealed record StoreNodeOptions
     /// </summary>
     public MemoryPool? Memory { get; init; }
 
+    /// <summary>
+    /// Where the node keeps its rows. A data directory of the other engine is converted at the start. If null, it keeps
+    /// its engine, and a new one gets <see cref="EngineOfNewStores"/>. Storage without a directory ignores this.
+    /// </summary>
+    public StoreEngine? Engine { get; init; }
+
+    /// <summary>The engine that a new data directory gets if it can, unless <see cref="Engine"/> is set. Default:
+    /// memory.</summary>
+    public StoreEngine EngineOfNewStores { get; init; }
+
+    /// <summary>Implements <see cref="StoreEngine.Disk"/>. If null, the node cannot use that engine.</summary>
+    public DiskEngine? DiskEngine { get; init; }
+
+    /// <summary>A fixed size for the cache of rows on disk, for tests. If null, it follows the memory limit.</summary>
+    internal long? RowCacheBytes { get; init; }
+
     public const int DefaultGroups = 4;
     public const int DefaultLogSegmentBytes = 32 << 20;
     public const int MaxGroups = PlacementOptions.MaxGroups;
@@ -154,6 +170,8 @@ public sealed record StoreNodeOptions
         if (ReplicationFactor is < 1 or > FormationPlan.MaxReplicationFactor)
             problems.Add($"ReplicationFactor is {ReplicationFactor}; it must be 1 to "
                 + $"{FormationPlan.MaxReplicationFactor}.");
+        if (Engine is { } engine && !Enum.IsDefined(engine))
+            problems.Add($"Engine is {engine}; it must be Disk or Memory.");
         problems.AddRange(Replica.Validate());
         if (Controller is { } controller) problems.AddRange(controller.Validate());
         problems.AddRange(Limits.Validate());

@@ -26,7 +26,7 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
         };
         state.Recover(group, last, order.LastVersion);
         using GroupStateSnapshot revived = state.Snapshot();
-        SnapshotFile file = await SnapshotFiles.WriteAsync(storage, revived, last);
+        SnapshotFile file = await SnapshotFiles.WriteAsync(storage, revived, last, state.Rows.OnDisk);
 
         var observer = new ReplicaRewrite();
         var hardState = new HardState(last.Term, ReplicaId.None, last.Index);

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -11,12 +10,8 @@ namespace Orleans.Raft.KeyValue;
 /// The digest is computed from the stored rows. A running digest, updated by each write, would slow every put and would
 /// miss damaged memory.
 /// </remarks>
-internal sealed class DigestExchange(Replica replica)
+internal sealed class DigestExchange(Replica replica) : IDisposable
 {
-    /// <summary>
-    /// How many bytes of the state one turn hashes. The limit lets the replica serve requests in between.
-    /// </summary>
-    private const int SliceBytes = 128 << 10;
     private const int MostSends = 10;
     private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
 
@@ -27,8 +22,8 @@ internal sealed class DigestExchange(Replica replica)
     private readonly List<ReplicaPlacement> _outvoted = [];
     private GroupComparison? _comparison;
 
-    // The state at the latest comparison's entry; null once this replica has its digest.
-    private (GroupStateSnapshot State, GroupStateEncoder Content)? _reading;
+    // Reads the state at the latest comparison's entry; null once this replica has its digest.
+    private DigestReading? _reading;
     private Term _term;
     private TimeSpan _begunAt = replica.Now;
 
@@ -45,7 +40,12 @@ internal sealed class DigestExchange(Replica replica)
     /// </summary>
     public TimeSpan? NextAt => replica.Options.CheckInterval == TimeSpan.Zero || !replica.Maintenance.CanPropose
         ? null
-        : _begunAt + (replica.Options.CheckInterval * IntervalFactor);
+        : _begunAt + (Interval * IntervalFactor);
+
+    private TimeSpan Interval =>
+        replica.State.Rows.OnDisk?.ShortestCheckInterval is { } shortest && shortest > replica.Options.CheckInterval
+            ? shortest
+            : replica.Options.CheckInterval;
 
     /// <summary>
     /// A factor from 0.75 to 1.25. Multiples of the golden ratio spread any number of groups evenly over that range.
@@ -73,18 +73,18 @@ internal sealed class DigestExchange(Replica replica)
         _begunAt = replica.Now;
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
-        EndReading();
-        GroupStateSnapshot loan = state.Lend();
-        // Use the merge encoding, because it holds only the data, without members and log position.
-        _reading = (loan, new GroupStateEncoder(loan.ForMerge()));
-        ReadLater(_comparison, _reading.Value.Content, digest: 0);
+        _reading?.Dispose();
+        _reading = new DigestReading(replica, digest =>
+        {
+            _reading = null;
+            if (_comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
+        });
     }
 
     /// <summary>Releases the state whose digest is being computed.</summary>
-    public void EndReading()
+    public void Dispose()
     {
-        _reading?.Content.Dispose();
-        _reading?.State.Dispose();
+        _reading?.Dispose();
         _reading = null;
     }
 
@@ -130,25 +130,6 @@ internal sealed class DigestExchange(Replica replica)
         if (!IsIdle) replica.Core.Wake(replica.Now);
     }
 
-    private void ReadLater(GroupComparison comparison, GroupStateEncoder content, uint digest) =>
-        replica.Post(new ContinuationInput(_ => ReadSlice(comparison, content, digest)));
-
-    private void ReadSlice(GroupComparison comparison, GroupStateEncoder content, uint digest)
-    {
-        if (comparison != _comparison) return;
-        byte[] slice = ArrayPool<byte>.Shared.Rent(SliceBytes);
-        int filled = content.Fill(slice.AsSpan(0, SliceBytes));
-        digest = Crc32C.Append(digest, slice.AsSpan(0, filled));
-        ArrayPool<byte>.Shared.Return(slice);
-        if (filled == SliceBytes)
-        {
-            ReadLater(comparison, content, digest);
-            return;
-        }
-        EndReading();
-        if (comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);
-    }
-
     /// <summary>
     /// Sends this replica's digest to its peers, with retries. If the digest differs from the majority's, the replica
     /// keeps sending it even after stopping, until it is removed.
@@ -166,7 +147,8 @@ internal sealed class DigestExchange(Replica replica)
     private void RemoveOutvoted()
     {
         _outvoted.RemoveAll(outvoted => replica.State.Descriptor.HasLeft(outvoted.Id, outvoted.Node));
-        if (IsIdle || !replica.CanPropose) return;
+        // Several replicas may ask at once. One that still works must not leave the data with a single voter.
+        if (IsIdle || !replica.CanPropose || replica.Core.Configuration.Voters.Count < 3) return;
         MembershipAnswer answer = replica.OnChangeMembership(new MembershipChange { Remove = [_outvoted[0].Id] });
         if (answer.Outcome == MembershipOutcome.Accepted)
             ReplicaLog.RemovingOutvoted(replica.Logger, replica.Host.Name, replica.Group, _outvoted[0].Node);

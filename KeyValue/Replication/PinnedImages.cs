@@ -28,8 +28,7 @@ internal sealed class PinnedImages(Replica replica)
     {
         if (!_images.Remove(id, out Image? image)) return;
         image.Expiry.Cancel();
-        image.State.Dispose();
-        image.Settled?.Dispose();
+        image.Release();
     }
 
     public void DropAll()
@@ -39,16 +38,45 @@ internal sealed class PinnedImages(Replica replica)
 
     public byte[] Describe(ulong id) => ImageSummary.Of(_images[id].State).Encode();
 
-    public ReadOnlyMemory<byte> Read(MaintenanceRequest request)
+    public ReadOnlyMemory<byte> Read(MaintenanceRequest request) =>
+        ImagePage.Read(Settle(request).Settled!, request.After.Key.Span, request.After.Family);
+
+    /// <summary>Like <see cref="Read"/>, on a worker. The result is null if the rows could not be read.</summary>
+    public Task<ReadOnlyMemory<byte>?> ReadAsync(MaintenanceRequest request, IRowsOnDisk disk)
+    {
+        Image image = Settle(request);
+        image.Users++;
+        return ReadAndReleaseAsync();
+
+        async Task<ReadOnlyMemory<byte>?> ReadAndReleaseAsync()
+        {
+            ReadOnlyMemory<byte>? page = await replica.TryReadAsync<ReadOnlyMemory<byte>?>(
+                disk, () => ImagePage.Read(image.Settled!, request.After.Key.Span, request.After.Family));
+            replica.Post(new ContinuationInput(_ => image.Release(), evenIfStopped: true));
+            return page;
+        }
+    }
+
+    private Image Settle(MaintenanceRequest request)
     {
         Image image = _images[request.Id];
         // Every read of an image lists the same committed transactions, so their writes need to be applied only once.
         image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults) ?? image.State;
-        return ImagePage.Read(image.Settled, request.After.Key.Span, request.After.Family);
+        return image;
     }
 
     private sealed record Image(GroupStateSnapshot State, TurnTimer Expiry)
     {
         public GroupStateSnapshot? Settled { get; set; }
+
+        /// <summary>One for the list of images, and one for each read on a worker.</summary>
+        public int Users { get; set; } = 1;
+
+        public void Release()
+        {
+            if (--Users > 0) return;
+            State.Dispose();
+            Settled?.Dispose();
+        }
     }
 }

@@ -28,10 +28,13 @@ public sealed partial class Replica
         {
             replica.Silence.NoteAsked();
             bool isFrozen = replica.Core.Role == Role.Leader && replica.State.Merges.Frozen?.Merge == merge;
-            return isFrozen ? new FrozenContent(replica.State.Snapshot()) : null;
+            return isFrozen ? new FrozenContent(replica.State.Snapshot(), replica.State.Rows.OnDisk) : null;
         });
         using GroupStateSnapshot? snapshot = frozen?.Snapshot;
-        return snapshot is null ? null : MergeContent.Of(merge, snapshot);
+        if (snapshot is null) return null;
+        return frozen!.Value.Disk is { } disk
+            ? await TryReadAsync(disk, () => MergeContent.Of(merge, snapshot))
+            : MergeContent.Of(merge, snapshot);
     }
 
     /// <summary>
@@ -87,5 +90,5 @@ public sealed partial class Replica
         if (now.Outcome == MergeOutcome.Taken) _report.ForgetKeys();
     }
 
-    private readonly record struct FrozenContent(GroupStateSnapshot Snapshot);
+    private readonly record struct FrozenContent(GroupStateSnapshot Snapshot, IRowsOnDisk? Disk);
 }

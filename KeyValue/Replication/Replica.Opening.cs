@@ -22,20 +22,30 @@ public sealed partial class Replica
         IReplicaStorage storage = await host.Storage.OpenReplicaAsync(own.Group, own.Id);
         // A split may have supplied this replica's initial state while the storage was being opened.
         own = host.FindOwn(own.Group) is { } present && present.Id == own.Id ? present : own;
-        GroupState state = await MakeStateAsync(host, own, storage);
+        GroupState? state = null;
         try
         {
-            return Start(host, own, storage, state, scheduler);
+            state = await MakeStateAsync(host, own, storage);
+            return Start(host, own, storage, state, scheduler, isDamaged: false);
+        }
+        catch (CorruptionException damage) when (EngineDamage.IsIn(damage))
+        {
+            // Open it as a replica that has failed, so that its group can remove and replace it.
+            state?.Dispose();
+            state = host.States.Create(GroupDescriptor.Unknown(own.Group), host.LimitsOf(own.Group));
+            Replica failed = Start(host, own, storage, state, scheduler, isDamaged: true);
+            failed.Fail(damage);
+            return failed;
         }
         catch
         {
-            state.Dispose();
+            state?.Dispose();
             throw;
         }
     }
 
-    private static Replica Start(
-        IReplicaHost host, OwnReplica own, IReplicaStorage storage, GroupState state, TaskScheduler scheduler)
+    private static Replica Start(IReplicaHost host, OwnReplica own, IReplicaStorage storage, GroupState state,
+        TaskScheduler scheduler, bool isDamaged)
     {
         if (storage.Recovered.Snapshot is not null) host.ForgetBase(own.Group);
         var options = new RaftOptions
@@ -49,8 +59,9 @@ public sealed partial class Replica
             Faults = host.Faults,
         };
         RaftState recovered = storage.Recovered.State with { Configuration = state.Descriptor.ToConfiguration() };
+        if (state.LastApplied.Index > recovered.Snapshot.Index) recovered = SkipApplied(recovered, state, own.Group);
         // The log continues from a state that is missing, so this instance never runs its core.
-        bool awaitsBase = state.Descriptor.IsUnknown && !recovered.Entries.IsEmpty;
+        bool awaitsBase = isDamaged || (state.Descriptor.IsUnknown && !recovered.Entries.IsEmpty);
         if (awaitsBase) recovered = RaftState.Empty;
         var core = new RaftNode(options, recovered, host.Now);
         bool isSplitOff = own.Base is not null && storage.Recovered.Snapshot is null;
@@ -59,6 +70,15 @@ public sealed partial class Replica
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
             replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval);
         return replica;
+    }
+
+    /// <summary>Drops the entries that rows on disk already hold, after a crash before the log was cut.</summary>
+    private static RaftState SkipApplied(RaftState recovered, GroupState state, GroupId group)
+    {
+        ulong count = state.LastApplied.Index.Value - recovered.Snapshot.Index.Value;
+        if (count > (ulong)recovered.Entries.Length || recovered.Entries.Span[(int)count - 1].Id != state.LastApplied)
+            throw EngineDamage.Found($"the rows of {group} end at {state.LastApplied}, which is not in its log");
+        return recovered with { Snapshot = state.LastApplied, Entries = recovered.Entries[(int)count..] };
     }
 
     private static async Task<GroupState> MakeStateAsync(IReplicaHost host, OwnReplica own, IReplicaStorage storage)

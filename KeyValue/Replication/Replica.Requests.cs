@@ -62,4 +62,20 @@ public sealed partial class Replica
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
         if (effects.Note is { } note) Maintenance.OnNote(note);
     }
+
+    /// <summary>Reads a view on a worker. If that fails, the replica stops, and the result is null.</summary>
+    internal async Task<T?> TryReadAsync<T>(IRowsOnDisk disk, Func<T?> read)
+    {
+        try
+        {
+            return await disk.RunAsync(read);
+        }
+#pragma warning disable CA1031 // The replica's turn throws it again.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            Fail(failure);
+            return default;
+        }
+    }
 }

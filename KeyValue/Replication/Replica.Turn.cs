@@ -43,7 +43,8 @@ public sealed partial class Replica
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            Halt(failure.Message, failed: true, failure);
+            // Rows on disk are fenced when their node stops or their replica is opened again.
+            Halt(failure.Message, failed: failure is not FencedException, failure);
         }
         // If the replica has stopped, the remaining inputs were not proposed.
         for (; done < inputs.Count; done++) inputs[done].Abandon(this);
@@ -183,7 +184,7 @@ public sealed partial class Replica
 
     private bool ApplyCommitted()
     {
-        ReadOnlyMemory<LogEntry> entries = Core.NextCommitted(ApplyMaxBytes);
+        ReadOnlyMemory<LogEntry> entries = _requests.Fetcher.TakeReady(Core.NextCommitted(ApplyMaxBytes));
         if (entries.IsEmpty) return false;
         foreach (ref readonly LogEntry entry in entries.Span)
         {
@@ -231,7 +232,7 @@ public sealed partial class Replica
 
     private void Halt(string reason, bool failed, Exception? failure = null)
     {
-        if (!_stop.TrySet(reason, failed)) return;
+        if (!_stop.TrySet(reason, failed, failure)) return;
         // It is normal for another silo to take over this node's storage, so being fenced is only a warning.
         LogLevel level = failure is FencedException ? LogLevel.Warning : LogLevel.Critical;
         if (failed) ReplicaLog.Failed(Logger, level, failure, Host.Name, Group, Id, Core.Term, reason);
@@ -250,6 +251,7 @@ public sealed partial class Replica
     private void Release()
     {
         Snapshots.SplitOff.Stop();
+        Snapshots.Taking.Stop();
         Maintenance.Release();
         State.Dispose();
     }

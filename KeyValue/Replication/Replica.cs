@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -109,6 +110,18 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>The estimated size of a snapshot of its state.</summary>
     internal long SnapshotBytes => _summary.SnapshotBytes;
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that a checkpoint frees; null for rows in memory.</summary>
+    internal long? UnsavedBytes => _summary.UnsavedBytes;
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that no checkpoint frees.</summary>
+    internal long LastingBytes => _summary.LastingBytes;
+
+    /// <summary>The estimated size of what its next checkpoint writes.</summary>
+    internal long CheckpointBytes => UnsavedBytes ?? SnapshotBytes;
+
+    /// <inheritdoc cref="StopSignal.IsDamaged"/>
+    internal bool IsDamaged => _stop.IsDamaged;
 
     /// <summary>Payload bytes of the log entries it keeps in memory.</summary>
     internal long LogBytes => _summary.LogBytes;
@@ -296,16 +309,21 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     internal void Post(ReplicaInput input) => _inbox.Post(input);
 
+    /// <summary>Stops the replica because work outside its turn could not read its rows.</summary>
+    internal void Fail(Exception failure) => Post(new ContinuationInput(_ => ExceptionDispatchInfo.Throw(failure)));
+
     /// <summary>Renews the summary if the turn changed it. Half of all turns only note a flush or a reply.</summary>
     private void UpdateSummary()
     {
         ReplicaSummary old = _summary;
         // The state's sizes and merges change only when it applies an entry or is replaced, and a replacement has
-        // another index or descriptor.
+        // another index or descriptor. Only the memory of rows on disk also changes with a checkpoint.
         bool isCurrent = old.StateAt == State.LastApplied && ReferenceEquals(old.Descriptor, State.Descriptor)
             && old.Applied == Core.LastApplied && old.Commit == Core.CommitIndex && old.LogBytes == Core.LogBytes
             && old.Role == Core.Role && old.Term == Core.Term && old.Leader == LeaderNode && old.LeaderId == Core.Leader
-            && old.RefusedMessages == Core.RefusedMessages + _members.Misplaced;
+            && old.RefusedMessages == Core.RefusedMessages + _members.Misplaced
+            && (State.Rows.OnDisk is not { } disk
+                || (old.UnsavedBytes == disk.UnsavedBytes && old.MemoryBytes == State.MemoryBytes));
         if (!isCurrent) _summary = Summarize();
     }
 
@@ -314,12 +332,16 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
-        Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes, Core.Leader);
+        Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes, Core.Leader,
+        State.Rows.OnDisk?.UnsavedBytes);
 
     /// <summary>The replica's state at the end of its last turn, for other threads to read.</summary>
     internal sealed record ReplicaSummary(Role Role, Term Term, LogIndex Commit, LogIndex Applied, NodeName? Leader,
         GroupDescriptor Descriptor, long MemoryBytes, long KeyValueBytes, long LogBytes, long RefusedMessages,
-        MergeState Merges, EntryId StateAt, long SnapshotBytes, ReplicaId LeaderId);
+        MergeState Merges, EntryId StateAt, long SnapshotBytes, ReplicaId LeaderId, long? UnsavedBytes)
+    {
+        public long LastingBytes => MemoryBytes - (UnsavedBytes ?? 0);
+    }
 }
 
 /// <summary>The result of <see cref="Replica.DigestAsync"/>.</summary>

@@ -65,7 +65,7 @@ internal static partial class ReplicaLog
         EntryId last);
 
     [LoggerMessage(150, LogLevel.Error,
-        "{Node} {Group}: the data of the replica on {Other} differs from the majority's; removing it for replacement")]
+        "{Node} {Group}: the data on {Other} is damaged or differs from the majority's; removing that replica")]
     public static partial void RemovingOutvoted(ILogger logger, NodeName node, GroupId group, NodeName other);
 
     [LoggerMessage(151, LogLevel.Error, "{Node} {Group}: the replicas' data differs at {Index}; see `check`")]

@@ -28,6 +28,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
             replica.SendElsewhere(input);
         }
         else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin) _ = TellLeadersAsync(input, request);
+        else if (request.Step == MaintenanceStep.Read && Images.Contains(request.Id)
+            && replica.State.Rows.OnDisk is { } disk)
+            _ = AnswerPageAsync(input, Images.ReadAsync(request, disk));
         else if (FindAnswer(request) is { } reply) replica.Answer(input, reply);
         else _ = ProposeAndAnswerAsync(input, request);
     }
@@ -49,7 +52,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
     public void Release()
     {
         Images.DropAll();
-        Digests.EndReading();
+        Digests.Dispose();
     }
 
     /// <summary>Returns the answer if it can be given without appending a log entry; otherwise null.</summary>
@@ -103,6 +106,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
         }
         replica.Answer(input, reply);
     }
+
+    private async Task AnswerPageAsync(RequestInput input, Task<ReadOnlyMemory<byte>?> page) =>
+        replica.Answer(input, await page is { } rows ? Answer(rows) : GroupReply.Of(GroupReplyStatus.Unavailable));
 
     private GroupReply Answer(ReadOnlyMemory<byte> bytes) => new(GroupReplyStatus.Answered, bytes, replica.Host.Name);
 

@@ -2,11 +2,14 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>The disk space that a replica uses.</summary>
 /// <param name="StateBytes">The estimated size of a new snapshot.</param>
-/// <param name="SnapshotBytes">The length of its last snapshot.</param>
+/// <param name="SnapshotBytes">The length of its last snapshot; for rows on disk, the size of the state then.</param>
 /// <param name="LogBytes">The payload of the entries that it has applied since then.</param>
 /// <param name="IsDue">Whether the log is long enough for a snapshot even if space is not short.</param>
 internal readonly record struct ReplicaSpace(long StateBytes, long SnapshotBytes, long LogBytes, bool IsDue)
 {
+    /// <summary>What the next snapshot writes: the whole state, or only the changes if the rows are on disk.</summary>
+    public long WriteBytes { get; init; } = StateBytes;
+
     /// <summary>How much larger the next snapshot will be than the last one.</summary>
     public long GrowthBytes => Math.Max(0, StateBytes - SnapshotBytes);
 
@@ -16,6 +19,6 @@ internal readonly record struct ReplicaSpace(long StateBytes, long SnapshotBytes
     /// </summary>
     public long GainBytes => LogBytes + Math.Max(0, SnapshotBytes - StateBytes);
 
-    /// <summary>Whether a snapshot would free enough space to justify writing the whole state.</summary>
-    public bool IsWorthShrinking => GainBytes >= Math.Max(16 << 10, StateBytes / 16);
+    /// <summary>Whether a snapshot would free enough space to justify the writing.</summary>
+    public bool IsWorthShrinking => GainBytes >= Math.Max(16 << 10, WriteBytes / 16);
 }

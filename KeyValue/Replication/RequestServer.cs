@@ -15,7 +15,9 @@ internal sealed class RequestServer(
 
     public WaitingReads Reads { get; } = new(replica);
 
-    public bool IsIdle => _writes.IsEmpty && Reads.IsEmpty;
+    public RowFetcher Fetcher { get; } = new(replica);
+
+    public bool IsIdle => _writes.IsEmpty && Reads.IsEmpty && Fetcher.IsIdle;
 
     private RaftNode Core => replica.Core;
 
@@ -40,7 +42,11 @@ internal sealed class RequestServer(
             // The replica has no state to read from yet.
             case not RequestKind.Write when State.Descriptor.IsUnknown: replica.SendElsewhere(request); break;
             case RequestKind.LinearizableRead: Reads.Add(request); break;
-            case RequestKind.LeaseRead when HasLease(): ServeRead(request); break;
+            case RequestKind.LeaseRead when HasLease():
+                // A follower may already have served what this leader has committed but not applied.
+                if (Fetcher.HoldsEntries) Reads.AddAtCommit(request);
+                else ServeRead(request);
+                break;
             case RequestKind.LeaseRead: Reads.Add(request); break;
             case RequestKind.Maintain: replica.Maintenance.OnRequest(request); break;
             case RequestKind.StaleRead: ServeRead(request); break;
@@ -55,7 +61,7 @@ internal sealed class RequestServer(
             changes.Begin(request);
             return;
         }
-        counters.CountRead();
+        if (!request.IsFetched) counters.CountRead();
         ReadOnlySpan<byte> batch = request.Request.Batch.Span;
         if (!ReadBatchReader.IsWellFormed(batch, State.Limits, out _, out _))
         {
@@ -68,6 +74,7 @@ internal sealed class RequestServer(
             AnswerFrozen(request, count);
             return;
         }
+        if (Fetcher.TryHold(request)) return;
         report.CountReads(count);
         if (report.WantsKey()) SampleRead(batch);
         _answers.Reset();

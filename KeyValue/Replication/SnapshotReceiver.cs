@@ -107,7 +107,10 @@ internal sealed class SnapshotReceiver(Replica replica)
     private SnapshotReceiving? TryBegin(ReplicaId from, SnapshotChunk chunk)
     {
         if (_trouble.MustWait(replica.Now)) return null;
-        _memory = replica.Host.Memory.TryHoldForSnapshot(chunk.TotalBytes, !replica.State.Descriptor.IsUnknown);
+        long bytes = replica.Host.States.KeepsInMemory(replica.Group)
+            ? chunk.TotalBytes
+            : Math.Min(chunk.TotalBytes, DiskInstallation.MemoryBytes);
+        _memory = replica.Host.Memory.TryHoldForSnapshot(bytes, !replica.State.Descriptor.IsUnknown);
         return _memory is null ? null
             : new(from, chunk, replica.Host.States.BeginInstallation(replica.Storage, chunk, replica.State.Limits));
     }

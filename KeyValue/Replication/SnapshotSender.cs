@@ -81,6 +81,8 @@ internal sealed class SnapshotSender(Replica replica)
         TimeSpan retryInterval = replica.Options.SnapshotRetryInterval;
         foreach (SnapshotSending sending in _sending.Values.ToArray())
         {
+            // The follower has not been asked yet while the content is measured.
+            if (sending.Content.LengthBytes == 0) sending.ProgressAt = now;
             if (now - sending.ProgressAt > 10 * retryInterval) Fail(sending, "the follower does not answer");
             else if (sending.Outstanding is not null
                 && (sending.SentAt is not { } sentAt || now - sentAt >= retryInterval))
@@ -102,7 +104,7 @@ internal sealed class SnapshotSender(Replica replica)
     {
         SnapshotTaking taking = replica.Snapshots.Taking;
         bool mayTake = replica.State.LastApplied.Index > LogIndex.Zero && !taking.MustWait
-            && !replica.Snapshots.SplitOff.NeedThisLog();
+            && !replica.Snapshots.SplitOff.NeedAppliedEntries();
         if (!taking.IsUnderWay && mayTake) taking.Take();
         if (taking.IsUnderWay) _awaiting.Add(follower);
         else replica.Core.ReportSnapshotEnded(follower, replica.Now);
@@ -126,6 +128,7 @@ internal sealed class SnapshotSender(Replica replica)
         catch (Exception e)
 #pragma warning restore CA1031
         {
+            if (EngineDamage.IsIn(e)) replica.Fail(e);
             replica.Post(new ContinuationInput(_ => OnReadFailed(sending, e.Message), evenIfStopped: true));
         }
     }

@@ -10,11 +10,13 @@ internal sealed class SnapshotTaking
 {
     private readonly Replica _replica;
     private readonly TaskScheduler _scheduler;
+    private readonly bool _isOnDisk;
     private readonly SnapshotTrouble _trouble = new();
 
     // Payload bytes of all entries applied so far, and how many there were at the last snapshot.
     private long _logBytesApplied;
     private long _logBytesAtSnapshot;
+    // The size of the last snapshot; for rows on disk, that of the state at the last checkpoint.
     private long _lengthBytes;
 
     // The largest size of the state since the last snapshot began.
@@ -26,12 +28,18 @@ internal sealed class SnapshotTaking
     // The state that is being stored; null if no snapshot is under way.
     private ICheckpoint? _checkpoint;
 
+    // Set while that checkpoint waits until the replica's own log is durable up to its last entry.
+    private (LogIndex Index, TaskCompletionSource Done)? _logWait;
+
     public SnapshotTaking(Replica replica, TaskScheduler scheduler, bool isSplitOff)
     {
         _replica = replica;
         _scheduler = scheduler;
         IsSplitOff = isSplitOff;
-        _lengthBytes = replica.Storage.Snapshot?.LengthBytes ?? 0;
+        _isOnDisk = replica.State.Rows.OnDisk is not null;
+        _lengthBytes = replica.Storage.Snapshot is not { } file ? 0
+            : _isOnDisk ? replica.State.SnapshotBytes
+            : file.LengthBytes;
         // Start at a random offset. Otherwise groups with similar write rates would all take their snapshots at the
         // same moment, on all nodes.
         _logBytesAtSnapshot = -(long)(replica.Host.NextRandom() % (ulong)replica.Options.SnapshotLogBytes);
@@ -60,17 +68,24 @@ internal sealed class SnapshotTaking
         {
             long logBytes = Volatile.Read(ref _logBytesApplied) - Math.Max(0, Volatile.Read(ref _logBytesAtSnapshot));
             return new ReplicaSpace(_replica.SnapshotBytes, Volatile.Read(ref _lengthBytes), logBytes,
-                IsDue: logBytes >= LogBytesToCover || (_replica.Host.HasLongLogs && logBytes >= ShareToCover));
+                IsDue: logBytes >= LogBytesToCover || (_replica.Host.HasLongLogs && logBytes >= ShareToCover)
+                    || HasManyChanges(_replica.UnsavedBytes))
+            {
+                WriteBytes = _replica.CheckpointBytes,
+            };
         }
     }
 
+    /// <summary>How much a snapshot writes that has not changed.</summary>
+    private long RewrittenBytes => _isOnDisk ? 0 : _lengthBytes;
+
     /// <summary>The growth of the log, in payload bytes, that justifies a snapshot.</summary>
-    private long LogBytesToCover => Math.Max(_replica.Options.SnapshotLogBytes, _lengthBytes / 2);
+    private long LogBytesToCover => Math.Max(_replica.Options.SnapshotLogBytes, RewrittenBytes / 2);
 
     /// <summary>
     /// The log growth that justifies a snapshot while the node's logs together exceed their memory limit.
     /// </summary>
-    private long ShareToCover => Math.Max(_replica.Host.LogBytesShare, _lengthBytes / 2);
+    private long ShareToCover => Math.Max(_replica.Host.LogBytesShare, RewrittenBytes / 2);
 
     public void NoteApplied(long payloadBytes) => _logBytesApplied += payloadBytes;
 
@@ -93,9 +108,14 @@ internal sealed class SnapshotTaking
 
     public void TakeIfDue()
     {
+        if (_logWait is { } wait && _replica.Core.DurableIndex >= wait.Index)
+        {
+            _logWait = null;
+            wait.Done.SetResult();
+        }
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
         _peakStateBytes = Math.Max(_peakStateBytes, _replica.State.SnapshotBytes);
-        if (IsSplitOff || ((IsLogLong() || HasShrunk()) && !_replica.Host.SchedulesSnapshots)) TryTake();
+        if (IsSplitOff || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots)) TryTake();
     }
 
     /// <summary>
@@ -115,7 +135,7 @@ internal sealed class SnapshotTaking
     {
         LogIndex covered = _replica.Storage.Snapshot?.Last.Index ?? LogIndex.Zero;
         if (IsUnderWay || covered >= _replica.State.LastApplied.Index) return false;
-        if (_replica.Snapshots.SplitOff.NeedThisLog() || MustWait) return false;
+        if (_replica.Snapshots.SplitOff.NeedAppliedEntries() || MustWait) return false;
         Take();
         return true;
     }
@@ -126,9 +146,27 @@ internal sealed class SnapshotTaking
         _checkpoint = _replica.Host.States.BeginCheckpoint(_replica.Storage, _replica.State);
         _replica.State.LoadedBytes = 0;
         _peakStateBytes = 0;
-        _ = TakeAsync(_checkpoint, _replica.State.LastApplied, _logBytesApplied);
+        EntryId last = _replica.State.LastApplied;
+        // An entry can be committed before it is durable here. After a crash, the rows must not be ahead of the log.
+        if (_checkpoint.WritesInPlace && _replica.Core.DurableIndex < last.Index
+            && !_replica.Faults.Has(FaultPoint.RowsAheadOfLog))
+            _logWait = (last.Index, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        _ = TakeAsync(_checkpoint, _logWait?.Done.Task, last, _logBytesApplied, _replica.State.SnapshotBytes);
         if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _checkpoint.Dispose();
     }
+
+    /// <summary>Ends a checkpoint that still waits for the log, because the replica has stopped.</summary>
+    public void Stop()
+    {
+        _logWait?.Done.SetException(new FencedException("The replica has stopped."));
+        _logWait = null;
+    }
+
+    private bool IsWorthTaking() =>
+        IsLogLong() || HasShrunk() || HasManyChanges(_replica.State.Rows.OnDisk?.UnsavedBytes);
+
+    /// <summary>Whether rows on disk have changed much. Small rows take far more memory than their entries.</summary>
+    private bool HasManyChanges(long? unsavedBytes) => unsavedBytes >= 2 * _replica.Options.SnapshotLogBytes;
 
     /// <summary>
     /// Whether this log has grown enough, or the node's logs exceed their limit and this one exceeds its share. Either
@@ -149,16 +187,17 @@ internal sealed class SnapshotTaking
         return _peakStateBytes - bytes >= Math.Max(2 * bytes, _replica.Options.SnapshotLogBytes / 8);
     }
 
-    private async Task TakeAsync(ICheckpoint checkpoint, EntryId last, long logBytes)
+    private async Task TakeAsync(ICheckpoint checkpoint, Task? logWait, EntryId last, long logBytes, long stateBytes)
     {
         // Continue in a separate task, so that building the snapshot never delays the replica's turn.
         await Task.Factory.StartNew(static () => { }, CancellationToken.None, TaskCreationOptions.None, _scheduler);
         try
         {
+            if (logWait is not null) await logWait;
             if (await WriteAsync(checkpoint, last) is not { } file) return;
             // From here on, a failure means that the log has failed, which is fatal.
             await _replica.Storage.RecordSnapshotAsync(file);
-            EndInTurn(() => OnTaken(file, logBytes));
+            EndInTurn(() => OnTaken(file, logBytes, _isOnDisk ? stateBytes : file.LengthBytes));
         }
         catch (FencedException e)
         {
@@ -204,14 +243,13 @@ internal sealed class SnapshotTaking
         _replica.Snapshots.NoteTrouble(_trouble, last, "could not write a snapshot, so its log grows", reason);
     }
 
-    private void OnTaken(SnapshotFile file, long logBytes)
+    private void OnTaken(SnapshotFile file, long logBytes, long lengthBytes)
     {
         _logBytesAtSnapshot = Math.Max(_logBytesAtSnapshot, logBytes);
-        _lengthBytes = file.LengthBytes;
+        _lengthBytes = lengthBytes;
         _trouble.Forget();
         ForgetBase();
-        ReplicaLog.SnapshotTaken(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, file.Last,
-            file.LengthBytes);
+        ReplicaLog.SnapshotTaken(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, file.Last, lengthBytes);
         CompactLog(file.Last.Index);
         _replica.Snapshots.Sender.StartAwaiting();
     }

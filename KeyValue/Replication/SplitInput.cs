@@ -7,6 +7,9 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="rangeVersion">The range version that the group must have; null for any.</param>
 internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVersion) : AskedInput<SplitAnswer>
 {
+    // The middle of rows on disk, once a worker has looked for it.
+    private (bool IsKnown, byte[]? Key) _middle;
+
     public override void Apply(Replica replica)
     {
         if (!replica.CanPropose)
@@ -20,7 +23,12 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
                 $"{replica.State.Descriptor} does not have range version {expected}."));
             return;
         }
-        byte[]? key = askedKey ?? replica.State.MiddleKey();
+        if (askedKey is null && !_middle.IsKnown && replica.State.Rows.OnDisk is { } disk)
+        {
+            _ = FindMiddleAsync(replica, disk, replica.State.Rows.View());
+            return;
+        }
+        byte[]? key = askedKey ?? (_middle.IsKnown ? _middle.Key : replica.State.MiddleKey());
         if (WhyNot(replica, key) is { } reason)
         {
             End(new SplitAnswer(SplitStatus.Refused, key, reason));
@@ -33,6 +41,12 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
     }
 
     public override void Abandon(Replica replica) => End(new SplitAnswer(SplitStatus.NotLeader));
+
+    private async Task FindMiddleAsync(Replica replica, IRowsOnDisk disk, IRowView view)
+    {
+        using (view) _middle = (true, await replica.TryReadAsync(disk, () => RowWalk.FindMiddleKey(view)));
+        replica.Post(this);
+    }
 
     private string? WhyNot(Replica replica, byte[]? key)
     {

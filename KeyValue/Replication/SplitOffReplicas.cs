@@ -51,10 +51,14 @@ internal sealed class SplitOffReplicas(Replica replica)
     }
 
     /// <summary>Whether a split-off replica's first state is, or may be, only in this replica's log.</summary>
-    public bool NeedThisLog()
+    public bool NeedThisLog() => NeedAppliedEntries() || (replica.Core.LastApplied < replica.Core.CommitIndex
+        && !replica.Faults.Has(FaultPoint.ParentCompactedBeforeChildDurable));
+
+    /// <summary>Whether such a state is only in the entries that this replica has applied.</summary>
+    public bool NeedAppliedEntries()
     {
         if (_started.Count > 0) _started.RemoveAll(started => replica.Host.IsSettled(started.Group, started.Id));
-        return (_started.Count > 0 || _toStart.Count > 0 || replica.Core.LastApplied < replica.Core.CommitIndex)
+        return (_started.Count > 0 || _toStart.Count > 0)
             && !replica.Faults.Has(FaultPoint.ParentCompactedBeforeChildDurable);
     }
 

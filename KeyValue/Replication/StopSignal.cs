@@ -6,19 +6,24 @@ internal sealed class StopSignal
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _reason;
     private volatile bool _hasFailed;
+    private volatile bool _isDamaged;
 
     /// <summary>Null while the replica works.</summary>
     public string? Reason => _reason;
 
     public bool HasFailed => _hasFailed;
 
+    /// <summary>Whether it stopped because its rows on the disk are damaged.</summary>
+    public bool IsDamaged => _isDamaged;
+
     public Task Completed => _completed.Task;
 
     /// <summary>Marks the replica as stopped; false if it already was, and then the first reason stays.</summary>
-    public bool TrySet(string reason, bool failed)
+    public bool TrySet(string reason, bool failed, Exception? failure)
     {
         if (_reason is not null) return false;
         _hasFailed = failed;
+        _isDamaged = EngineDamage.IsIn(failure);
         _reason = reason;
         return true;
     }

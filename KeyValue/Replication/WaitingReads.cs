@@ -22,10 +22,13 @@ internal sealed class WaitingReads(Replica replica)
         {
             RaftNode core = replica.Core;
             request.Claim = new LeaderClaim(core.Term, core.Id, [.. core.Configuration.Voters.Select(one => one.Id)]);
-            _forApply.Add((core.CommitIndex, replica.Now, request));
+            AddAtCommit(request);
         }
         else _thisTurn.Add(request);
     }
+
+    /// <summary>Adds a read that needs no round, and waits only until the present commit index is applied.</summary>
+    public void AddAtCommit(RequestInput request) => _forApply.Add((replica.Core.CommitIndex, replica.Now, request));
 
     // A claim names one set of voters, and a joint configuration has two. A silent group needs the round to wake up.
     // Like a lease, a claim is also ruled out by storage that is stalled, or that another process can open.

@@ -3,7 +3,9 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The estimated memory that one node's replicas take.</summary>
 /// <param name="LargestBytes">The data of the largest replica.</param>
 /// <param name="MostLogBytes">See <see cref="ReplicaOptions.NodeLogBytes"/>.</param>
-internal readonly record struct MemoryUse(long DataBytes, long LogBytes, long LargestBytes, long MostLogBytes);
+/// <param name="CacheBytes">The cache of rows on disk. It shrinks when the rest needs room.</param>
+internal readonly record struct MemoryUse(
+    long DataBytes, long LogBytes, long LargestBytes, long MostLogBytes, long CacheBytes = 0);
 
 /// <summary>
 /// Calculates how much more data the nodes of a process may take. Beside the data there must be room for the logs,
@@ -22,6 +24,8 @@ internal sealed class MemoryBudget(MemoryUse[] nodes)
 
     /// <summary>The most data and log with which the nodes can start at all.</summary>
     public required long FittingBytes { get; init; }
+
+    public int Nodes => nodes.Length;
 
     public long DataBytes { get; } = nodes.Sum(node => node.DataBytes);
 

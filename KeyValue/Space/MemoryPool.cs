@@ -23,6 +23,9 @@ public sealed class MemoryPool
     /// <param name="heap">Null if only <see cref="ReplicaOptions.MemoryLimitBytes"/> limits the nodes.</param>
     internal MemoryPool(IHeap? heap) => _heap = heap;
 
+    /// <summary>The limit of the heap; null if it is unknown.</summary>
+    internal long? HeapBytes => _heap?.LimitBytes;
+
     /// <summary>Makes a pool within this process's limit: that of its heap, its container or its machine.</summary>
     public static MemoryPool OfProcess() => new(new ProcessHeap());
 
@@ -33,7 +36,7 @@ public sealed class MemoryPool
         {
             _nodes[node] = use;
             if (_heap is null && settingBytes is null) return null;
-            long held = _nodes.Values.Sum(each => each.DataBytes + each.LogBytes) + _arrivingBytes;
+            long held = _nodes.Values.Sum(each => each.DataBytes + each.LogBytes + each.CacheBytes) + _arrivingBytes;
             MeasureOthers(held);
             long setting = settingBytes ?? long.MaxValue;
             long heap = _heap?.LimitBytes ?? long.MaxValue / 2;

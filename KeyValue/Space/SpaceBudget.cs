@@ -25,7 +25,7 @@ internal sealed class SpaceBudget
         ReserveBytes = snapshots + (nodes * (growth + space.LogReserveBytes)) + MarginBytes;
         bool countsLog = space.FreeBytes < snapshots;
         HeldBytes = replicas.Sum(replica => replica.StateBytes + (countsLog ? replica.LogBytes : 0));
-        IsTight = RoomBytes < MarginBytes + (nodes * replicas.Sum(replica => replica.StateBytes));
+        IsTight = RoomBytes < MarginBytes + (nodes * replicas.Sum(replica => replica.WriteBytes));
     }
 
     public long FreeBytes => _space.FreeBytes;
@@ -56,5 +56,5 @@ internal sealed class SpaceBudget
     /// </summary>
     public bool WantsSnapshot(ReplicaSpace replica) =>
         (replica.IsDue || (RoomBytes < MarginBytes && replica.IsWorthShrinking))
-        && replica.StateBytes <= Math.Max(FreeBytes / _nodes / 2, (FreeBytes / _nodes) - _space.LogReserveBytes);
+        && replica.WriteBytes <= Math.Max(FreeBytes / _nodes / 2, (FreeBytes / _nodes) - _space.LogReserveBytes);
 }

@@ -88,11 +88,14 @@ public sealed partial class GroupState
             return;
         }
         int maxRows = scan.Limit == 0 ? int.MaxValue : scan.Limit;
-        int maxBytes = scan.MaxBytes == 0 ? Limits.ScanPageBytes : Math.Min(scan.MaxBytes, Limits.ScanPageBytes);
+        int maxBytes = PageBytesOf(in scan);
         answers.BeginPage();
         while (found && answers.PageRows < maxRows && !cursor.HasReached(in scan, locked)
             && answers.TryAddRow(cursor.Key.Span, cursor.Value.Span, maxBytes))
             found = cursor.Move(in scan);
         answers.EndPage(more: found || locked is not null);
     }
+
+    private int PageBytesOf(in ReadBatchReader scan) =>
+        scan.MaxBytes == 0 ? Limits.ScanPageBytes : Math.Min(scan.MaxBytes, Limits.ScanPageBytes);
 }

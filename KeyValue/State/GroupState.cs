@@ -134,6 +134,9 @@ public sealed partial class GroupState : IDisposable
     /// <summary>Like <see cref="Snapshot"/>, with the limits of <see cref="IRows.Lend"/>.</summary>
     internal GroupStateSnapshot Lend() => SnapshotWith(Rows.Lend());
 
+    /// <summary>Like <see cref="Snapshot"/>, as if the state had no rows. It needs no disposal.</summary>
+    internal GroupStateSnapshot Header() => SnapshotWith(MemoryRowView.Empty);
+
     /// <summary>A checksum of the whole state. It uses a loan, so later writes need not copy rows.</summary>
     internal uint Digest()
     {

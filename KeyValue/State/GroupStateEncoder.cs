@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.ComponentModel;
 using Orleans.Raft.Core;
 
@@ -46,6 +47,16 @@ public sealed class GroupStateEncoder : IDisposable
             filled += Take(ref _second, buffer[filled..]);
             if (filled < buffer.Length && !_items.MoveNext()) break;
         }
+        return filled;
+    }
+
+    /// <summary>Like <see cref="Fill"/>, but the bytes are only added to a CRC-32C.</summary>
+    internal int AddToChecksum(ref uint checksum, int mostBytes)
+    {
+        byte[] slice = ArrayPool<byte>.Shared.Rent(mostBytes);
+        int filled = Fill(slice.AsSpan(0, mostBytes));
+        checksum = Crc32C.Append(checksum, slice.AsSpan(0, filled));
+        ArrayPool<byte>.Shared.Return(slice);
         return filled;
     }
 

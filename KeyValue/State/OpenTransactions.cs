@@ -30,6 +30,8 @@ internal sealed class OpenTransactions
 
     public bool HasCommitted(TransactionId id) => _commits.ContainsKey(id);
 
+    public PreparedPart[] PartsOf(TransactionId id) => _parts.GetValueOrDefault(id, []);
+
     public void Add(OpenTransaction open)
     {
         if (open is PreparedPart part)

@@ -517,4 +517,31 @@ internal enum FaultPoint
     /// owner that disposes it.
     /// </summary>
     ViewLeftOpen,
+
+    /// <summary>
+    /// A checkpoint does not flush the engine. Breaks: the log is cut only to a checkpoint that is on the disk.
+    /// </summary>
+    RowsNotFlushed,
+
+    /// <summary>
+    /// A checkpoint writes its rows first and its applied entry later. Breaks: rows and their applied entry are stored
+    /// in one atomic write.
+    /// </summary>
+    RowsWithoutAppliedEntry,
+
+    /// <summary>
+    /// A checkpoint does not wait for the replica's own log. Breaks: stored rows are never ahead of the durable log.
+    /// </summary>
+    RowsAheadOfLog,
+
+    /// <summary>
+    /// A checkpoint keeps the rows that a split gave away. Breaks: rows that a group gave away never return.
+    /// </summary>
+    CutRowsKept,
+
+    /// <summary>
+    /// Rows that no replica has open are deleted, whatever the log says. Breaks: stored rows are deleted only when the
+    /// log can no longer name them.
+    /// </summary>
+    RecordedRowsDeleted,
 }

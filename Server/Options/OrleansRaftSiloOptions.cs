@@ -18,6 +18,7 @@ public sealed class OrleansRaftSiloOptions
     internal const int MaxSeedEpoch = 100;
     internal const int LeastMemoryLimit = 16;
     internal const int MaxFirstSilos = 99;
+    internal const string EngineRule = "Disk or Memory";
 
     private const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
@@ -76,8 +77,13 @@ public sealed class OrleansRaftSiloOptions
     public string? Nodes { get; set; }
 
     /// <summary>The most memory that the store may use, in MiB; at least 16. Near this limit, writes are refused.
-    /// Default: three quarters of the process's heap limit, less what the application uses.</summary>
+    /// Default: three quarters of the process's heap limit, less what the application uses; with rows on
+    /// disk, a quarter of that limit.</summary>
     public int? MemoryLimit { get; set; }
+
+    /// <summary>Where this silo keeps its rows. A data directory of the other engine is converted at the start.
+    /// Default: a directory keeps its engine.</summary>
+    public StoreEngine? Engine { get; set; }
 
     /// <summary>If false, the silo hosts grains and uses the store, but keeps nothing: it needs no directory and no
     /// stable name. Default: true.</summary>
@@ -118,6 +124,7 @@ public sealed class OrleansRaftSiloOptions
         Check(nameof(Name), Name, Name is null || IsName(Name), NameRule);
         Check(nameof(Address), Address, Address is null || IsHost(Address),
             "one IP address or host name, without a port");
+        Check(nameof(Engine), Engine, Engine is not { } engine || Enum.IsDefined(engine), EngineRule);
         CheckRange(nameof(Instance), Instance, 0, Instances.Max);
         CheckRange(nameof(SiloPort), SiloPort, 1, IPEndPoint.MaxPort);
         CheckRange(nameof(GatewayPort), GatewayPort, 0, IPEndPoint.MaxPort);
@@ -163,6 +170,10 @@ public sealed class OrleansRaftSiloOptions
             },
             RefillsEmptyDisks = repair.RefillsEmptyDisks && !refuseEmptyDisk,
         };
+
+    /// <summary>The engine of this name, in any case; null if there is none.</summary>
+    internal static StoreEngine? FindEngine(string name) => Enum.GetValues<StoreEngine>().Cast<StoreEngine?>()
+        .FirstOrDefault(engine => string.Equals($"{engine}", name, StringComparison.OrdinalIgnoreCase));
 
     internal static string Describe(string key, object? value, string rule) =>
         $"{Section}:{key} is '{value}'; it must be {rule}.";

@@ -27,6 +27,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Replicas = Number(nameof(options.Replicas));
         options.Nodes = Text(nameof(options.Nodes));
         options.MemoryLimit = Number(nameof(options.MemoryLimit));
+        ReadEngine(options, Text(nameof(options.Engine)));
         options.StoresData = Flag(nameof(options.StoresData), otherwise: true);
         options.FirstSilos = Number(nameof(options.FirstSilos));
         options.GoneAfter = Number(nameof(options.GoneAfter));
@@ -63,6 +64,14 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.Validate() is { Count: > 0 } problems
             ? ValidateOptionsResult.Fail(string.Join(" ", problems))
             : ValidateOptionsResult.Success;
+
+    private static void ReadEngine(OrleansRaftSiloOptions options, string? name)
+    {
+        options.Engine = name is null ? null : OrleansRaftSiloOptions.FindEngine(name);
+        if (name is null || options.Engine is not null) return;
+        options.ReadProblems.Add(
+            OrleansRaftSiloOptions.Describe(nameof(options.Engine), name, OrleansRaftSiloOptions.EngineRule));
+    }
 
     /// <summary>If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.</summary>
     private static IEnumerable<string> DescribeUnknownKeys(IConfigurationSection section, List<string> keys) =>

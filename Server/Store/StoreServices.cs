@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Server;
@@ -33,12 +34,14 @@ internal static class StoreServices
     private static void Complete(OrleansRaftOptions store, IServiceProvider services)
     {
         store.OutlivesGrains = store.Slots is null;
+        store.DiskEngine ??= RocksDbEngine.Instance;
         if (store.HasStorage || store.Slots is not null) return;
         OrleansRaftSiloOptions options = services.GetOptions<OrleansRaftSiloOptions>();
         string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
         store.FindsNodes = true;
         store.OpenStorage = (_, context) => NodeStorage.OpenOwnedAsync(new LocalDisk(directory), context);
         store.Zone = options.Zone ?? store.Zone;
+        store.Engine = options.Engine ?? store.Engine;
         if (options.MemoryLimit is { } limit)
             store.Replica = store.Replica with { MemoryLimitBytes = (long)limit << 20 };
         store.StoresData &= options.StoresData;

@@ -18,7 +18,8 @@ internal sealed class StatusCommand : ShellCommand
         node slot-1 ... silo=silo-2      if the node is a slot: the silo that hosts it
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
         A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
-        warning. These lines go to standard error; --health prints only them, to standard output. --formats prints
+        warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
+        slows_writes=. These lines go to standard error; --health prints only them, to standard output. --formats prints
         only the oldest version that can read the cluster's data.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
@@ -60,6 +61,9 @@ internal sealed class StatusCommand : ShellCommand
             $"certificate_end={health.CertificateEnd?.UtcDateTime:yyyy-MM-ddTHH:mm:ssZ}")
             + (health.MemoryLimitBytes is null ? "" : string.Create(CultureInfo.InvariantCulture,
                 $" memory_limit_bytes={health.MemoryLimitBytes} memory_room_bytes={health.MemoryRoomBytes}"))
+            + (health.Engine is not { } engine ? "" : string.Create(CultureInfo.InvariantCulture,
+                $" engine_disk_bytes={engine.DiskBytes} cache_bytes={engine.CacheBytes} cache_hits={engine.CacheHits} "
+                + $"cache_misses={engine.CacheMisses} slows_writes={(engine.SlowsWrites ? "yes" : "no")}"))
             + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
     }
 

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Silo;
 
@@ -22,6 +23,9 @@ internal sealed record StorageSettings
 
     public long? MemoryLimitBytes { get; init; }
 
+    /// <summary>Null if the directory keeps its engine.</summary>
+    public StoreEngine? Engine { get; init; }
+
     /// <summary>If false, writes are acknowledged before they are on the disk.</summary>
     public bool FlushToDisk { get; init; } = true;
 
@@ -43,8 +47,10 @@ internal sealed record StorageSettings
             SnapshotLogBytes = (reader.Number("SnapshotAfter", 32, 1, 1 << 20) ?? 0L) << 20,
             MemoryLimitBytes =
                 (long?)reader.Number("MemoryLimit", null, OrleansRaftSiloOptions.LeastMemoryLimit, int.MaxValue) << 20,
+            Engine = OrleansRaftSiloOptions.FindEngine(reader.Text("Engine", "")),
             FlushToDisk = !reader.Flag("NoFsync"),
         };
+        reader.Check("Engine", !reader.Has("Engine") || settings.Engine is not null, OrleansRaftSiloOptions.EngineRule);
         reader.Check("Data", !string.IsNullOrWhiteSpace(settings.Data), "a directory");
         reader.Check("DataDirectory", settings.Directory?.Trim() != "", "a directory");
         reader.Check("StoresData", settings.StoresData || settings.Slots is null, "left out with Slots (--slots)");

@@ -7,6 +7,9 @@ internal static class DataDirectory
     public const string SnapshotDirectory = "snapshots";
     public const string IdentityFile = "store";
 
+    /// <summary>Belongs to the engine that keeps rows on disk.</summary>
+    private const string RowDirectory = "rows";
+
     /// <summary>The suffix of a file that is still being written.</summary>
     public const string TemporarySuffix = ".tmp";
 
@@ -52,5 +55,6 @@ internal static class DataDirectory
         [.. (await disk.ListAsync(directory)).Where(name => !SystemFiles.Contains(name))];
 
     private static bool IsOurs(string name) =>
-        name is LockFile or IdentityFile or IdentityFile + TemporarySuffix or LogDirectory or SnapshotDirectory;
+        name is LockFile or IdentityFile or IdentityFile + TemporarySuffix or LogDirectory or SnapshotDirectory
+            or RowDirectory or RowDirectory + TemporarySuffix;
 }

@@ -34,6 +34,12 @@ public sealed class LocalDisk : IDisk
 
     public string Description => _root;
 
+    /// <summary>The full path of the directory.</summary>
+    public string FullPath => _root;
+
+    /// <inheritdoc cref="LocalDiskOptions.FlushToDisk"/>
+    public bool FlushesToDisk => _flushToDisk;
+
     public ValueTask<IAsyncDisposable> LockAsync(string path) => Other("lock", path, IAsyncDisposable () =>
     {
         OwnerOnly.EnsureFile(Full(path));

@@ -118,7 +118,7 @@ internal sealed partial class Journal
     private void ComposeSnapshot(JournalGroup group, SnapshotFile taken)
     {
         // A newer snapshot may have been installed while this one was being written.
-        if (group.Meta.Snapshot is { } recorded && taken.Last.Index <= recorded.Last.Index) return;
+        if (group.Meta.Snapshot is { } recorded && !SnapshotRegister.MayReplace(recorded, taken)) return;
         _writer.WriteMeta(group.Group, group.Meta with { Snapshot = taken });
     }
 

@@ -19,6 +19,7 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Embedded", // The program sees the internals of its library, which has no fault point.
         // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
+        "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
     ];
 
     [Theory]

@@ -7,7 +7,8 @@ public sealed class FloorTests
     private static readonly string[] Store =
     [
         "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its types.
-        "Checkpoints", "Requests", "Transport", "Liveness", "Replication",       // One replica.
+        "Engine", "Checkpoints",                                                 // Where a state is stored.
+        "Requests", "Transport", "Liveness", "Replication",                      // One replica.
         "Space", "Formation", "Placement", "Control", "Recovery", "Nodes",       // The cluster.
         "Routing", "Client", "Maintenance",                                      // Called by applications.
     ];

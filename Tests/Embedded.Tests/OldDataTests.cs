@@ -61,6 +61,29 @@ public sealed class OldDataTests : IAsyncLifetime
         Assert.Equal("x", await cluster.Client.GetTextAsync("log"));
     }
 
+    [Fact]
+    public async Task A_store_of_the_first_release_keeps_its_rows_and_versions_through_conversions()
+    {
+        List<string>? first = null;
+        foreach (StoreEngine? engine in new StoreEngine?[] { null, StoreEngine.Disk, null, StoreEngine.Memory })
+        {
+            await using EmbeddedCluster cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
+            {
+                DataDirectory = _temporary.Directory,
+                Engine = engine,
+                FlushToDisk = false,
+                Client = new KvClientOptions { Timeout = TimeSpan.FromMinutes(1) },
+            });
+            List<string> rows = await RowsAsync(cluster);
+            Assert.Equal(first ?? rows, rows);
+            bool isOnDisk = first is not null && engine != StoreEngine.Memory;
+            Assert.All((await cluster.GetStatusAsync()).Nodes,
+                node => Assert.Equal(isOnDisk, node.Health!.Engine is not null));
+            first = rows;
+        }
+        Assert.Equal(106, first!.Count);
+    }
+
     internal static async Task<List<string>> RowsAsync(EmbeddedCluster cluster)
     {
         var rows = new List<string>();

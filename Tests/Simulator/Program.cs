@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Simulator;
 using Orleans.Raft.Testing;
 
@@ -30,6 +31,10 @@ var storage = new Option<string>("--storage")
         + "disks unless it needs databases.",
     DefaultValueFactory = _ => "drawn",
 };
+var engine = new Option<StoreEngine?>("--engine")
+{
+    Description = "Where all nodes with disks keep their rows. Without it, most seeds mix the engines.",
+};
 var verbose = new Option<bool>("--verbose") { Description = "Print every event. One seed at a time." };
 var bug = new Option<string?>("--bug")
 {
@@ -39,7 +44,7 @@ var bug = new Option<string?>("--bug")
 var root = new RootCommand("Runs the real store in virtual time under faults drawn from a seed, and checks it after "
     + "every step. Exit 1 on any failure.")
 {
-    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, verbose, bug,
+    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, verbose, bug,
 };
 
 root.SetAction(parsed =>
@@ -58,6 +63,7 @@ root.SetAction(parsed =>
         Faults = ParseFaults(parsed.GetValue(faults)!),
         Keep = parsed.GetValue(keep) is { } numbers ? ParseNumbers(numbers) : null,
         Storage = ParseStorage(parsed.GetValue(storage)!),
+        Engine = parsed.GetValue(engine),
     };
     TimeSpan? limit = parsed.GetValue(minutes) is { } m ? TimeSpan.FromMinutes(m) : null;
     if (parsed.GetValue(bug) is { } name)

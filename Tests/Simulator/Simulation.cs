@@ -41,6 +41,7 @@ public sealed class Simulation
         _options = options;
         _schedule = FaultSchedule.Draw(options);
         _random = new Random(unchecked((int)(options.Seed ^ 0x51a7)));
+        var engines = new EngineMix(options);
         _cluster = new StoreCluster(new StoreClusterOptions
         {
             Seed = options.Seed,
@@ -50,6 +51,8 @@ public sealed class Simulation
             Faults = options.Bug is { } bug ? new FaultPoints(bug) : default,
             LogSegmentBytes = 64 << 10,
             Storage = options.StorageUsed,
+            Engine = engines.Draw,
+            RowCacheBytes = engines.RowCacheBytes,
             Replica = new ReplicaOptions
             {
                 SnapshotLogBytes = 4 << 10 << _random.Next(4),
@@ -59,6 +62,7 @@ public sealed class Simulation
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(1.5) },
             Controller = DrawController(),
         });
+        _cluster.EngineLatency = () => engines.WaitAsync(_cluster.Time);
         _trace = new SimulationTrace(_cluster.Time, listener);
         _invariants = new InvariantChecker(_cluster, options.Groups, _trace, NoteViolation);
         _cluster.Network.Observed = _trace.NoteFrame;

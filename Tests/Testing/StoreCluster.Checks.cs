@@ -41,6 +41,7 @@ public sealed partial class StoreCluster
     /// during snapshots, splits, backups and comparisons.
     /// </summary>
     public string? FindOpenViews() => Nodes.Values
-        .Select(node => (node.Name, Open: node.States.Owners.Count - node.Replicas.Count(r => r.StopReason is null)))
+        .Select(node => (node.Name, Open: node.States.Owners.Count - node.Replicas.Count(r => r.StopReason is null)
+            + (node.States.Engine?.Engine is SimulatedRowEngine engine ? engine.OpenReaders : 0)))
         .Where(node => node.Open > 0).Select(node => $"{node.Name} has {node.Open} open").FirstOrDefault();
 }

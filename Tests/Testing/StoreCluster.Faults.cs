@@ -7,6 +7,15 @@ namespace Orleans.Raft.Testing;
 /// <content>Faults of a node other than crashes.</content>
 public sealed partial class StoreCluster
 {
+    private readonly Dictionary<NodeName, SimulatedEngine> _engines = [];
+
+    /// <summary>The model with which a node keeps rows on its disk, if it does.</summary>
+    public SimulatedEngine EngineOf(NodeName name) =>
+        _engines.GetValueOrDefault(name) ?? (_engines[name] = new SimulatedEngine { Latency = EngineLatency });
+
+    /// <summary>The <see cref="SimulatedEngine.Latency"/> of nodes that have not started yet.</summary>
+    public Func<Task>? EngineLatency { get; set; }
+
     /// <summary>A node's own clocks; they outlive its crashes.</summary>
     public NodeClock ClockOf(NodeName name) => _clocks[name];
 

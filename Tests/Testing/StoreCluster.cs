@@ -31,6 +31,19 @@ public sealed record StoreClusterOptions
 
     public SimulatedStorage Storage { get; init; }
 
+    /// <summary>
+    /// Names a node's engine each time that it starts; null to keep the one it has. The default is memory, or the disk
+    /// if the environment has <c>TEST_ENGINE=Disk</c>.
+    /// </summary>
+    public Func<NodeName, StoreEngine?> Engine { get; init; } =
+        static _ => Environment.GetEnvironmentVariable("TEST_ENGINE") == "Disk" ? StoreEngine.Disk : null;
+
+    /// <summary>An <see cref="Engine"/> for tests of what only rows in memory do.</summary>
+    public static StoreEngine? InMemory(NodeName node) => StoreEngine.Memory;
+
+    /// <summary>The size of each node's cache of rows on disk; null to follow the memory limit.</summary>
+    public long? RowCacheBytes { get; init; }
+
     /// <summary>Runs tasks in an order drawn from the seed instead of oldest first.</summary>
     public bool RandomOrder { get; init; }
 
@@ -304,6 +317,9 @@ public sealed partial class StoreCluster : IStoreConnection
                 Seed = (ulong)_random.NextInt64(),
                 Logger = _options.Logger,
                 Faults = _options.Faults,
+                Engine = _options.Engine(name),
+                DiskEngine = EngineOf(name),
+                RowCacheBytes = _options.RowCacheBytes,
                 ReplicaWanted = group => _ = life.Lane.Start(() =>
                     life.Node!.OpenReplicaUnlessRemovedAsync(group, life.Lane)),
             };

@@ -10,6 +10,7 @@ public sealed class ComparisonTests
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
     {
         Controller = new ControllerOptions(),
+        Engine = StoreClusterOptions.InMemory,
         Replica = new ReplicaOptions { CheckInterval = Seconds(30) },
     });
 

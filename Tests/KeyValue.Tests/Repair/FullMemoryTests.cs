@@ -19,6 +19,7 @@ public sealed class FullMemoryTests
     {
         _cluster = StoreCluster.Start(new StoreClusterOptions
         {
+            Engine = StoreClusterOptions.InMemory,
             Groups = 4,
             Controller = new(),
             PerNode = options => options.Name == Small ? options with { Memory = new MemoryPool(_heap) } : options,

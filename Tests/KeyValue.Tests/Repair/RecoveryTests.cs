@@ -213,7 +213,7 @@ public sealed class RecoveryTests
     [Fact]
     public void A_replica_that_cannot_be_opened_does_not_hold_up_the_other_groups()
     {
-        StoreCluster cluster = Start();
+        StoreCluster cluster = Start(new StoreClusterOptions { Groups = 2, Engine = StoreClusterOptions.InMemory });
         KvClient client = cluster.CreateClient();
         cluster.Put(client, "A", "kept");
         long version = cluster.Write(client, "z", "damaged");
@@ -234,12 +234,12 @@ public sealed class RecoveryTests
         Assert.True(cluster.Write(client, "z", "new") > version);
     }
 
-    private static StoreCluster Start(int groups = 2, SimulatedStorage storage = SimulatedStorage.Disks)
+    private static StoreCluster Start(int groups = 2, SimulatedStorage storage = SimulatedStorage.Disks) =>
+        Start(new StoreClusterOptions { Groups = groups, Storage = storage });
+
+    private static StoreCluster Start(StoreClusterOptions options)
     {
-        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
-        {
-            Groups = groups, Controller = new(), Storage = storage, LogSegmentBytes = 64 << 10,
-        });
+        StoreCluster cluster = StoreCluster.Start(options with { Controller = new(), LogSegmentBytes = 64 << 10 });
         cluster.RunFor(Seconds(2));
         return cluster;
     }

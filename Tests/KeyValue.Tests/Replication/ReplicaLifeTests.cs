@@ -88,7 +88,7 @@ public class ReplicaLifeTests
         Replica added = cluster.ReplicaOn(N4);
         Assert.Equal("w", cluster.Execute(added, ReadOf("k", RequestKind.StaleRead)).ValueText());
         Assert.Equal("w", cluster.Execute(added, ReadOf("k")).ValueText());
-        Assert.Equal(1, cluster.Nodes[cluster.Leader()].GetStatus().Snapshots);
+        Assert.Equal(1, cluster.Nodes[N4].GetStatus().Snapshots);
         Assert.Equal([First], cluster.Nodes[N4].OwnGroups);
         Assert.Equal(0, cluster.Nodes[N4].RefusedMessages);
     }

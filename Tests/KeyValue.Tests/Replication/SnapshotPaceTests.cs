@@ -106,6 +106,7 @@ public class SnapshotPaceTests
 
     private static StoreCluster Start(ReplicaOptions? replica = null) => StoreCluster.Start(new StoreClusterOptions
     {
+        Engine = StoreClusterOptions.InMemory,
         LogSegmentBytes = Mebibyte,
         Replica = replica ?? new ReplicaOptions { SnapshotLogBytes = 4096, SnapshotChunkBytes = 1024 },
         Client = new KvClientOptions { Timeout = Seconds(20) },

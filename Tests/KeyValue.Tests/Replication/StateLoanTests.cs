@@ -22,7 +22,8 @@ public sealed class StateLoanTests
 
     internal StateLoanTests(FaultPoints faults)
     {
-        _cluster = StoreCluster.Start(new StoreClusterOptions { Faults = faults });
+        _cluster = StoreCluster.Start(
+            new StoreClusterOptions { Faults = faults, Engine = StoreClusterOptions.InMemory });
         _client = _cluster.CreateClient();
         // The first row fills more than one piece of a snapshot, so the others are read later.
         _cluster.Put(_client, "a", new string('x', 300_000));

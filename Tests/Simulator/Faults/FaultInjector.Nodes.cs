@@ -180,6 +180,7 @@ internal sealed partial class FaultInjector
             ? DiskOperationKind.Flush
             : DiskOperationKind.Write;
         string where = random.Next(3) == 0 ? "snapshots" : "log";
+        if (_cluster.Nodes[victim].States.Engine is not null && random.Next(3) == 0) where = "rows";
         Note(fault, $"the next {operation} in {where} of {victim} fails");
         SimulatedDisk disk = _cluster.Disks[victim];
         disk.FailNext(operation, where);

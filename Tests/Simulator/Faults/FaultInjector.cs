@@ -224,7 +224,7 @@ internal sealed partial class FaultInjector
         _lookAt = _cluster.Time.Now + LookInterval;
         foreach ((NodeName name, StoreNode node) in _cluster.Nodes.ToArray())
         {
-            string? failure = node.Storage.Failure?.Message
+            string? failure = node.Storage.Failure?.Message ?? node.States.Engine?.Failure?.Message
                 ?? node.Replicas.FirstOrDefault(HasFailed)?.StopReason;
             if (failure is null || !_restarting.Add(name)) continue;
             _trace.Note($"{name} stopped: {failure}");

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
@@ -24,6 +25,15 @@ public sealed record SimulationOptions
     /// seed gives the same run whether its storage is drawn or named.</summary>
     public SimulatedStorage StorageUsed => Storage
         ?? ((Seed * 0x9e3779b97f4a7c15 >> 40) % 3 == 0 ? SimulatedStorage.Databases : SimulatedStorage.Disks);
+
+    /// <summary>The engine of all nodes with disks; null to draw it from the seed.</summary>
+    public StoreEngine? Engine { get; init; }
+
+    /// <summary>
+    /// Whether each start of a node draws its engine, so that groups mix them and nodes convert. Otherwise all nodes
+    /// keep their rows in memory, which holds for every fourth seed.
+    /// </summary>
+    public bool MixesEngines => Engine is null && Seed % 4 != 0;
 
     /// <summary>The kinds of faults that may occur, if they apply to the storage. Default all.</summary>
     public IReadOnlyList<FaultKind> Faults { get; init; } = Enum.GetValues<FaultKind>();
@@ -51,6 +61,7 @@ public sealed record SimulationOptions
                 arguments += " --faults "
                     + (Faults.Count == 0 ? "none" : string.Join(',', Faults.Select(FaultSchedule.NameOf)));
             if (Storage is { } storage) arguments += $" --storage {storage.ToString().ToLowerInvariant()}";
+            if (Engine is { } engine) arguments += $" --engine {engine.ToString().ToLowerInvariant()}";
             if (Bug is { } bug) arguments += $" --bug {bug}";
             return Keep is null ? arguments : $"{arguments} --keep {(Keep.Count == 0 ? "none"
                 : string.Join(',', Keep.Order()))}";

@@ -48,7 +48,9 @@ internal sealed partial class InvariantChecker
     private void NoteState(GroupRecord group, ReplicaRecord record, NodeName node, Replica replica)
     {
         record.Applied = replica.Core.LastApplied;
-        if (replica.StopReason is not null) return;
+        // The rows on disk of a fenced replica belong to its next instance.
+        if (replica.StopReason is not null || (replica.State.Rows.OnDisk is not null && !replica.Storage.IsCurrent))
+            return;
         GroupState state = replica.State;
         if (state.LastApplied.Index != record.Applied) return; // A snapshot is still being loaded.
         NoteMerges(group, record, node, replica);

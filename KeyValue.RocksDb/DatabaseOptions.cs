@@ -1,0 +1,54 @@
+namespace Orleans.Raft.KeyValue.RocksDb;
+
+/// <summary>How RocksDB is tuned. What is not named here keeps its default, including all checksums.</summary>
+internal static class DatabaseOptions
+{
+    private const int WriteBuffers = 3;
+
+    /// <summary>Makes options, which the caller destroys.</summary>
+    /// <param name="cache">Holds blocks, indexes and filters, so that it bounds the memory for reading.</param>
+    public static nint Create(string directory, nint cache, long writeBufferBytes, bool creates)
+    {
+        nint start = Native.rocksdb_options_create(), table = Native.rocksdb_block_based_options_create();
+        Native.rocksdb_block_based_options_set_block_cache(table, cache);
+        Native.rocksdb_options_set_block_based_table_factory(start, table);
+        Native.rocksdb_block_based_options_destroy(table);
+
+        nint options = Native.rocksdb_options_create(), error = 0;
+        Native.rocksdb_get_options_from_string(start, Text(writeBufferBytes, creates), options, ref error);
+        Native.rocksdb_options_destroy(start);
+        if (error != 0) Native.rocksdb_options_destroy(options);
+        Native.Check(error, directory);
+        // Cursors must step over deleted keys until they are compacted, as at the head of a queue.
+        Native.rocksdb_options_add_compact_on_deletion_collector_factory_del_ratio(options, 16_384, 8_192, 0.5);
+        return options;
+    }
+
+    private static string Text(long writeBufferBytes, bool creates)
+    {
+        long buffer = Math.Max(writeBufferBytes / WriteBuffers, 256 << 10);
+        FormattableString[] options =
+        [
+            $"create_if_missing={(creates ? "true" : "false")}",
+            $"write_buffer_size={buffer};max_write_buffer_number={WriteBuffers}",
+            // Most reads are of rows that have not changed lately.
+            $"memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02",
+            $"compression=kLZ4Compression",
+            $"target_file_size_base={32 << 20};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
+            // The disk guard reserves room for two merges of this size.
+            $"max_compaction_bytes={256 << 20};max_background_jobs=3",
+            // Without a limit, a start would open every file.
+            $"max_open_files=1000",
+            // Large bursts of writing would delay the flushes of the node's log.
+            $"bytes_per_sync={1 << 20};wal_bytes_per_sync={1 << 20}",
+            // A small store would otherwise take a write buffer's worth of the disk at once.
+            $"allow_fallocate=false",
+            $"info_log_level=WARN_LEVEL;keep_log_file_num=2;max_log_file_size={1 << 20};stats_dump_period_sec=0",
+            $"max_manifest_file_size={8 << 20}",
+            // Indexes and filters come in small parts, so that a miss in the cache reads little.
+            $"block_based_table_factory={{block_size=8192;filter_policy=bloomfilter:10;partition_filters=true",
+            $"index_type=kTwoLevelIndexSearch;cache_index_and_filter_blocks=true;pin_top_level_index_and_filter=true}}",
+        ];
+        return string.Join(';', options.Select(FormattableString.Invariant));
+    }
+}

@@ -1,0 +1,58 @@
+namespace Orleans.Raft.KeyValue.RocksDb;
+
+/// <summary>Reads a database's latest data, or a snapshot of it. It must not be used while it is disposed.</summary>
+internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
+{
+    private readonly Database _database;
+    private readonly nint _snapshot;
+    private readonly nint _options;
+    private volatile bool _isDisposed;
+
+    public RocksReader(Database database, bool isSnapshot)
+    {
+        using Database.Call call = database.Enter();
+        _database = database;
+        _snapshot = isSnapshot ? Native.rocksdb_create_snapshot(database.Handle) : 0;
+        _options = Native.rocksdb_readoptions_create();
+        Native.rocksdb_readoptions_set_snapshot(_options, _snapshot);
+        database.Add(this);
+    }
+
+    public void Get(ReadOnlySpan<byte> key, ByteBuffer value)
+    {
+        using Database.Call call = _database.Enter();
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        nint error = 0;
+        nint found = Native.rocksdb_get_pinned(_database.Handle, _options, key, (nuint)key.Length, ref error);
+        Native.Check(error, _database.Directory);
+        if (found == 0) return;
+        try
+        {
+            byte* bytes = Native.rocksdb_pinnableslice_value(found, out nuint length);
+            value.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
+        }
+        finally
+        {
+            Native.rocksdb_pinnableslice_destroy(found);
+        }
+    }
+
+    public IEngineCursor Cursor(byte[] start, byte[] end)
+    {
+        using Database.Call call = _database.Enter();
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        return new RocksCursor(_database, _snapshot, start, end);
+    }
+
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _database.Free(this);
+    }
+
+    void IDatabasePart.Free()
+    {
+        Native.rocksdb_readoptions_destroy(_options);
+        if (_snapshot != 0) Native.rocksdb_release_snapshot(_database.Handle, _snapshot);
+    }
+}

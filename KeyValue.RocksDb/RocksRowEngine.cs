@@ -1,0 +1,130 @@
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue.RocksDb;
+
+/// <summary>An open RocksDB as a node's engine.</summary>
+/// <remarks>
+/// Batches go through RocksDB's own log, which a durable batch flushes. After a crash RocksDB keeps the batches up to
+/// the first one that is torn, which is the order that <see cref="IRowEngine.WriteAsync"/> promises.
+/// </remarks>
+internal sealed class RocksRowEngine : IRowEngine
+{
+    /// <summary>A disk answers many reads at once as quickly as one.</summary>
+    private const int Readers = 8;
+
+    private static readonly TimeSpan MeasurePeriod = TimeSpan.FromMilliseconds(500);
+
+    private readonly Database _database;
+    private readonly bool _flushes;
+    private readonly Workers _readers = new("raft-rows-read", Readers);
+    private readonly Workers _background = new("raft-rows-work", mostThreads: 2);
+    private readonly Workers _writer = new("raft-rows-write", mostThreads: 1);
+    private readonly SpaceReclaimer _reclaimer;
+    private readonly Timer _timer;
+    private readonly Lock _lock = new();
+    private volatile EngineStatus _status = new(0, 0, SlowsWrites: false, Failure: null);
+    private Task? _closing;
+    private long _cacheBytes;
+    private long _backgroundErrors;
+
+    /// <param name="flushes">If false, no batch is made durable.</param>
+    public RocksRowEngine(Database database, bool flushes)
+    {
+        (_database, _flushes) = (database, flushes);
+        Latest = new RocksReader(database, isSnapshot: false);
+        _reclaimer = new SpaceReclaimer(database);
+        _timer = new Timer(_ => Measure(), null, TimeSpan.Zero, MeasurePeriod);
+    }
+
+    public IEngineReader Latest { get; }
+
+    public EngineStatus Status => _status;
+
+    public IEngineReader Snapshot() => new RocksReader(_database, isSnapshot: true);
+
+    public IEngineBatch CreateBatch() => new RocksBatch();
+
+    public Task WriteAsync(IEngineBatch batch, bool isDurable) => _writer.RunAsync(() =>
+    {
+        try
+        {
+            Write((RocksBatch)batch, isDurable);
+            return true;
+        }
+        // RocksDB takes writes again by itself when a full disk has room.
+        catch (IOException failure) when (failure is not DiskException { Failure: DiskFailure.Full })
+        {
+            // Closing makes a waiting write fail.
+            using Database.Call call = _database.Enter();
+            lock (_lock) _status = _status with { Failure = _status.Failure ?? failure };
+            throw;
+        }
+    });
+
+    public Task<T> RunAsync<T>(Func<T> work, bool isUrgent) => (isUrgent ? _readers : _background).RunAsync(work);
+
+    public void Reclaim(byte[] start, byte[] end) => _reclaimer.Add(start, end);
+
+    public void LimitCache(long bytes) => Volatile.Write(ref _cacheBytes, bytes);
+
+    public ValueTask DisposeAsync()
+    {
+        _database.BeginClosing();
+        _timer.Dispose();
+        lock (_lock)
+        {
+            return new ValueTask(_closing ??= Task.Factory.StartNew(
+                _database.Dispose, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+        }
+    }
+
+    private void Write(RocksBatch batch, bool isDurable)
+    {
+        using Database.Call call = _database.Enter();
+        if (_status.Failure is { } earlier) throw earlier;
+        nint options = Native.rocksdb_writeoptions_create(), error = 0;
+        Native.rocksdb_writeoptions_set_sync(options, isDurable && _flushes ? (byte)1 : (byte)0);
+        Native.rocksdb_write(_database.Handle, options, batch, ref error);
+        Native.rocksdb_writeoptions_destroy(options);
+        Native.Check(error, _database.Directory);
+        _reclaimer.NoteWrite();
+        // On Unix, writes to an open file succeed even after it was deleted.
+        if (isDurable && !File.Exists(Path.Combine(_database.Directory, "CURRENT")))
+            throw EngineDamage.Found($"files in {_database.Directory} were deleted while the store ran");
+    }
+
+    private void Measure()
+    {
+        try
+        {
+            using Database.Call call = _database.Enter();
+            if (Volatile.Read(ref _cacheBytes) is > 0 and var limit)
+                Native.rocksdb_cache_set_capacity(_database.Cache, (nuint)limit);
+            long buffers = Property("size-all-mem-tables");
+            long memory = buffers + (long)Native.rocksdb_cache_get_usage(_database.Cache)
+                + Property("estimate-table-readers-mem");
+            // RocksDB's own log holds about as much as the write buffers.
+            long disk = Property("live-sst-files-size") + buffers;
+            bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
+            lock (_lock) _status = new EngineStatus(disk, memory, slows, _status.Failure);
+
+            long errors = Property("background-errors");
+            if (Interlocked.Exchange(ref _backgroundErrors, errors) != errors) _ = AskForFailureAsync();
+            _reclaimer.Tick();
+        }
+        catch (FencedException)
+        {
+            // The engine has closed, so nobody needs the figures.
+        }
+    }
+
+    /// <summary>Only a write tells why a compaction has failed.</summary>
+    private async Task AskForFailureAsync()
+    {
+        using var empty = new RocksBatch();
+        await WriteAsync(empty, isDurable: false).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private long Property(string name) =>
+        Native.rocksdb_property_int(_database.Handle, $"rocksdb.{name}", out ulong value) == 0 ? (long)value : 0;
+}

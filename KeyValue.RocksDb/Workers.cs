@@ -1,0 +1,73 @@
+namespace Orleans.Raft.KeyValue.RocksDb;
+
+/// <summary>
+/// Threads for work that blocks, which the thread pool must not run. Work starts in the order of its arrival. Threads
+/// start when they are needed, and end when they have been idle for a while. Thread-safe.
+/// </summary>
+internal sealed class Workers(string name, int mostThreads)
+{
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
+
+    private readonly object _lock = new();
+    private readonly Queue<Action> _waiting = new();
+    private int _threads;
+    private int _idle;
+
+    /// <summary>The task's continuations never run on a worker.</summary>
+    public Task<T> RunAsync<T>(Func<T> work)
+    {
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Add(() =>
+        {
+            try
+            {
+                result.SetResult(work());
+            }
+#pragma warning disable CA1031 // The caller gets the exception.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                result.SetException(failure);
+            }
+        });
+        return result.Task;
+    }
+
+    private void Add(Action work)
+    {
+        lock (_lock)
+        {
+            _waiting.Enqueue(work);
+            Monitor.Pulse(_lock);
+            if (_waiting.Count <= _idle || _threads == mostThreads) return;
+            _threads++;
+        }
+        new Thread(Work) { IsBackground = true, Name = name }.UnsafeStart();
+    }
+
+    private void Work()
+    {
+        while (RunNext())
+        {
+        }
+    }
+
+    private bool RunNext()
+    {
+        Action? work;
+        lock (_lock)
+        {
+            while (!_waiting.TryDequeue(out work))
+            {
+                _idle++;
+                bool isWoken = Monitor.Wait(_lock, IdleTime);
+                _idle--;
+                if (isWoken || _waiting.Count > 0) continue;
+                _threads--;
+                return false;
+            }
+        }
+        work();
+        return true;
+    }
+}

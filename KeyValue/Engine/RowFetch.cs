@@ -1,0 +1,91 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Reads rows of <see cref="DiskRows"/> into the cache, on the engine's workers.</summary>
+internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? saved, CacheTicket ticket) : IRowFetch
+{
+    /// <summary>More keys than this are shared among workers, so that the disk gets several requests at once.</summary>
+    private const int KeysPerWorker = 32;
+
+    /// <summary>A reply holds only a few pages, however many scans were asked for.</summary>
+    private const int MostScannedBytes = 8 << 20;
+
+    private List<(ColumnFamily Family, byte[] Key)>? _keys;
+    private List<Action>? _scans;
+    private byte[]? _cut;
+    private int _hits;
+    private int _scannedBytes;
+
+    public void AddKey(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        if (rows.IsInMemory(family, key)) _hits++;
+        else (_keys ??= []).Add((family, key.ToArray()));
+    }
+
+    /// <remarks>Ranges are not cached as rows. Reading one leaves it in the engine's own cache.</remarks>
+    public void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isReverse,
+        int mostRows, int mostBytes)
+    {
+        if (saved is null) return;
+        KeyClip clip = end.IsEmpty ? saved.Clip.From(start) : saved.Clip.From(start).Below(end);
+        (_scans ??= []).Add(() =>
+        {
+            using IRowCursor? cursor = (saved with { Clip = clip }).Cursor(family);
+            bool found = cursor is not null && (isReverse ? cursor.SeekBefore([]) : cursor.SeekAtOrAfter([]));
+            for (; found && mostRows > 0 && mostBytes > 0 && _scannedBytes < MostScannedBytes; mostRows--)
+            {
+                int bytes = cursor!.Key.Length + cursor.Value.Length;
+                mostBytes -= bytes;
+                _scannedBytes += bytes;
+                found = isReverse ? cursor.MovePrevious() : cursor.MoveNext();
+            }
+        });
+    }
+
+    public void AddCut(ReadOnlySpan<byte> key) => _cut = key.ToArray();
+
+    public Task? Start()
+    {
+        access.CountFetch(_hits, _keys?.Count ?? 0);
+        if (_keys is null && _scans is null && _cut is null) return null;
+
+        List<Task> work = _cut is null ? [] : [rows.PrepareCutAsync(_cut)];
+        foreach ((ColumnFamily, byte[])[] keys in _keys?.Chunk(KeysPerWorker) ?? [])
+            work.Add(RunAsync(() => Read(keys)));
+        if (_scans is { } scans) work.Add(RunAsync(() => scans.ForEach(scan => scan())));
+        return WaitForAllAsync(work);
+    }
+
+    // Task.WhenAll may complete on the thread pool, which a simulation does not control.
+    private static async Task WaitForAllAsync(List<Task> work)
+    {
+        foreach (Task one in work) await one;
+    }
+
+    private async Task RunAsync(Action read)
+    {
+        RowSource source = saved!.Source.Share();
+        try
+        {
+            await access.Engine.RunAsync(() =>
+            {
+                read();
+                return true;
+            }, isUrgent: true);
+        }
+        finally
+        {
+            source.Release();
+        }
+    }
+
+    private void Read((ColumnFamily Family, byte[] Key)[] keys)
+    {
+        var value = new ByteBuffer(512);
+        foreach ((ColumnFamily family, byte[] key) in keys)
+        {
+            value.Clear();
+            saved!.Get(family, key, value);
+            access.Cache.Put(saved.CacheOwner + (int)family, key, value.Written, ticket);
+        }
+    }
+}

@@ -1,0 +1,177 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Writes the changes of <see cref="DiskRows"/> to the engine. It uses only what it was given, so the rows go on
+/// changing meanwhile. Calls must not overlap.
+/// </summary>
+/// <param name="changes">For each family, its changed rows; null if there are none.</param>
+/// <param name="old">The rows below the changes. If they are in another space, they are copied first.</param>
+/// <param name="target">The space to write to. This source and that of the old rows belong to the saving.</param>
+internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] changes, SavedRows? old, RowSource target)
+    : IDisposable
+{
+    /// <summary>A copy is written in batches of this size, to need little memory and let others write.</summary>
+    private const int CopiedBytes = 2 << 20;
+
+    private readonly ByteBuffer _key = new();
+    private readonly ByteBuffer _value = new();
+
+    public required RowTotals[] Totals { get; init; }
+
+    /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
+    public required bool HasShrunk { get; init; }
+
+    public SpaceLease Lease => target.Lease!;
+
+    /// <summary>The saved rows, once they are written.</summary>
+    public SavedRows? Result { get; private set; }
+
+    private ulong Space => target.Space;
+
+    /// <summary>Writes the changes and a header in one atomic batch. Call it within the lease's work.</summary>
+    /// <param name="header">Makes the header on a worker. If null, nothing has to be durable yet.</param>
+    /// <param name="areNew">Whether no changed key is among the old rows, and none is worth caching.</param>
+    public async Task WriteAsync(Func<byte[]>? header, bool areNew)
+    {
+        if (old is not null && old.Source != target)
+            for (int i = 0; i < IRows.Families; i++) await CopyAsync(old, (ColumnFamily)i);
+
+        bool isDurable = header is not null && !access.Faults.Has(FaultPoint.RowsNotFlushed);
+        bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
+        await WriteBatchAsync(isDurable, batch =>
+        {
+            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i, areNew);
+            return isHeaderLate || AddHeader(batch, header);
+        });
+        if (isHeaderLate) await WriteBatchAsync(isDurable, batch => AddHeader(batch, header));
+
+        Result = await access.Engine.RunAsync(() => Finish(caches: !areNew), isUrgent: false);
+        if (HasShrunk) access.Engine.Reclaim(EngineFormat.SpaceStart(Space), EngineFormat.SpaceEnd(Space));
+    }
+
+    public void Dispose()
+    {
+        old?.Source.Release();
+        target.Release();
+    }
+
+    /// <returns>The result of <paramref name="fill"/>.</returns>
+    private async Task<bool> WriteBatchAsync(bool isDurable, Func<IEngineBatch, bool> fill)
+    {
+        using IEngineBatch batch = access.Engine.CreateBatch();
+        // Every batch names the space's replica, so that the rows of an interrupted copy are found and deleted.
+        batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
+        bool result = await access.Engine.RunAsync(() => fill(batch), isUrgent: false);
+        Lease.Require();
+        await access.WriteAsync(batch, isDurable);
+        return result;
+    }
+
+    private async Task CopyAsync(SavedRows from, ColumnFamily family)
+    {
+        using IRowCursor? cursor = from.Cursor(family);
+        bool found = cursor is not null
+            && await access.Engine.RunAsync(() => cursor.SeekAtOrAfter([]), isUrgent: false);
+        while (found)
+        {
+            found = await WriteBatchAsync(isDurable: false, batch =>
+            {
+                for (long bytes = 0; bytes < CopiedBytes; bytes += _key.Length + _value.Length)
+                {
+                    AddRow(batch, family, cursor!.Key.Span, cursor.Value.Span, cursor.Header);
+                    if (!cursor.MoveNext()) return false;
+                }
+                return true;
+            });
+        }
+    }
+
+    private bool AddHeader(IEngineBatch batch, Func<byte[]>? header)
+    {
+        if (header is not null) batch.Put(EngineFormat.HeaderKey(Space), header());
+        return true;
+    }
+
+    private void AddChanges(IEngineBatch batch, ColumnFamily family, bool areNew)
+    {
+        if (old is { Clip.IsWhole: false } && old.Source == target && !access.Faults.Has(FaultPoint.CutRowsKept))
+            DeleteOutsideClip(batch, family, old);
+
+        bool mayHaveDeadlines = !areNew && old is not null && old.Earliest[(int)family] != long.MaxValue;
+        OrderedMapCursor? cursor = changes[(int)family]?.Cursor();
+        for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
+        {
+            cursor!.FetchAhead();
+            if (mayHaveDeadlines && FindOldDeadline(family, cursor.Key) is not 0 and var deadline)
+                batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, cursor.Key));
+            if (cursor.Header == ChangedRows.Tombstone)
+                batch.Delete(EngineFormat.RowKey(_key, Space, family, cursor.Key));
+            else AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);
+        }
+    }
+
+    private void AddRow(
+        IEngineBatch batch, ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
+    {
+        batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, value));
+        if (header.DeadlineMilliseconds != 0)
+            batch.Put(EngineFormat.DeadlineKey(_key, Space, family, header.DeadlineMilliseconds, key), []);
+    }
+
+    /// <summary>Deletes the rows that a split gave away. A merge may have brought some back as changes.</summary>
+    private void DeleteOutsideClip(IEngineBatch batch, ColumnFamily family, SavedRows saved)
+    {
+        // Every range deletion slows the engine's cursors until it is compacted, so leave out those without effect.
+        DeleteIfAny(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, saved.Clip.Start));
+        if (saved.Clip.End is { } end)
+            DeleteIfAny(EngineFormat.RowKey(Space, family, end), EngineFormat.RowsEnd(Space, family));
+
+        using IEngineCursor? deadlines = saved.SeekDeadline(family, saved.Earliest[(int)family]);
+        for (bool found = deadlines is not null; found; found = deadlines!.MoveNext())
+        {
+            if (!saved.Clip.Contains(EngineFormat.ReadDeadlineKey(deadlines!.Key.Span, out _)))
+                batch.Delete(deadlines.Key.Span);
+        }
+
+        void DeleteIfAny(byte[] start, byte[] end)
+        {
+            if (start.AsSpan().SequenceEqual(end)) return;
+            using IEngineCursor rows = target.Cursor(start, end);
+            if (rows.SeekAtOrAfter(start)) batch.DeleteRange(start, end);
+        }
+    }
+
+    private long FindOldDeadline(ColumnFamily family, byte[] key)
+    {
+        if (!old!.Clip.Contains(key)) return 0;
+        _value.Clear();
+        if (!access.Cache.TryGet(old.CacheOwner + (int)family, key, _value)) old.Get(family, key, _value);
+        if (_value.Length == 0) return 0;
+        EngineFormat.ReadRowValue(_value.Written, out RowHeader header);
+        return header.DeadlineMilliseconds;
+    }
+
+    /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
+    private SavedRows Finish(bool caches)
+    {
+        // Without its clip, the cache would return rows that were just deleted.
+        long owner = caches && old is { Clip.IsWhole: true } ? old.CacheOwner : access.Cache.NewOwner();
+        long[] earliest = new long[IRows.Families];
+        for (int i = 0; i < earliest.Length; i++)
+        {
+            earliest[i] = Totals[i].Deadlines == 0
+                ? long.MaxValue
+                : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
+            OrderedMapCursor? cursor = caches ? changes[i]?.Cursor() : null;
+            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
+            {
+                bool isRemoved = cursor!.Header == ChangedRows.Tombstone;
+                access.Cache.Put(
+                    owner + i, cursor.Key, isRemoved ? [] : EngineFormat.RowValue(_value, cursor.Header, cursor.Value));
+            }
+        }
+        return new SavedRows(target, KeyClip.Whole, earliest, owner).WithExactDeadlines();
+    }
+}

@@ -1,0 +1,72 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Holds entries and reads back while their rows are read from the disk, so that the turn goes on with heartbeats and
+/// messages meanwhile. Used only within the replica's turn.
+/// </summary>
+internal sealed class RowFetcher(Replica replica)
+{
+    // The last entry whose rows were asked for.
+    private LogIndex _asked;
+    private bool _isFetching;
+    private int _reads;
+
+    public bool IsIdle => !_isFetching && _reads == 0;
+
+    /// <summary>Whether committed entries wait for their rows, or have only just got them.</summary>
+    public bool HoldsEntries => _asked > replica.Core.LastApplied;
+
+    /// <summary>Returns the first of the next committed entries that can be applied now.</summary>
+    public ReadOnlyMemory<LogEntry> TakeReady(ReadOnlyMemory<LogEntry> entries)
+    {
+        if (entries.IsEmpty || replica.State.Rows.OnDisk is null) return entries;
+        if (_isFetching) return default;
+        LogIndex first = entries.Span[0].Index;
+        // A row that has left the cache again is read when it is used, so an entry waits at most once.
+        if (first <= _asked) return entries[..(int)Math.Min((ulong)entries.Length, _asked.Value - first.Value + 1)];
+
+        Task? fetch = replica.State.FetchFor(entries.Span, out int count);
+        _asked = entries.Span[count - 1].Index;
+        if (fetch is null) return entries[..count];
+        _isFetching = true;
+        _ = PostAfterAsync(fetch, new ContinuationInput(_ =>
+        {
+            _isFetching = false;
+            fetch.GetAwaiter().GetResult();
+        }));
+        return default;
+    }
+
+    /// <summary>Returns true if a read must wait for its rows. It is then served again later.</summary>
+    public bool TryHold(RequestInput read)
+    {
+        if (read.IsFetched || replica.State.FetchFor(read.Request.Batch.Span) is not { } fetch) return false;
+        read.IsFetched = true;
+        _reads++;
+        _ = PostAfterAsync(fetch, new FetchedRead(this, read, fetch));
+        return true;
+    }
+
+    private async Task PostAfterAsync(Task fetch, ReplicaInput input)
+    {
+        // The input throws any failure within the turn.
+        await fetch.ConfigureAwait(
+            ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        replica.Post(input);
+    }
+
+    /// <summary>A read stays valid while it waits, because a later state holds all that an earlier one did.</summary>
+    private sealed class FetchedRead(RowFetcher fetcher, RequestInput read, Task fetch) : ReplicaInput
+    {
+        public override void Apply(Replica replica)
+        {
+            fetcher._reads--;
+            fetch.GetAwaiter().GetResult();
+            replica.ServeRead(read);
+        }
+
+        public override void Abandon(Replica replica) => read.Abandon(replica);
+    }
+}

@@ -1,0 +1,33 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Divides the memory of a node that keeps its rows on disk. The caches get what the logs, the unsaved changes and the
+/// engine's write buffers leave.
+/// </summary>
+/// <param name="BoundBytes">The node's share of the store's memory.</param>
+internal readonly record struct EngineBudget(long BoundBytes)
+{
+    /// <summary>The bound if neither a setting nor the process limits the store.</summary>
+    private const long UnlimitedBytes = 256 << 20;
+    private const long LeastDefaultBytes = 48 << 20;
+
+    /// <summary>The rest is for messages, and for batches on their way to the engine.</summary>
+    private const double PlannedShare = 0.9;
+
+    public long WriteBufferBytes => Math.Min(BoundBytes / 10, 192 << 20);
+
+    /// <summary>The store's bound in a process: the setting, or else a quarter of the heap's limit.</summary>
+    public static long BoundOf(ReplicaOptions options, MemoryPool? pool) => options.MemoryLimitBytes
+        ?? (pool?.HeapBytes is { } heap ? Math.Max(heap / 4, LeastDefaultBytes) : UnlimitedBytes);
+
+    /// <summary>The limit for logs and unsaved changes together. Writes wait when they reach twice as much.</summary>
+    public long LogBytes(ReplicaOptions options) => Math.Min(options.NodeLogBytes, BoundBytes / 6);
+
+    /// <param name="dataBytes">What the replicas hold in memory in any case, such as sessions.</param>
+    public (long Rows, long Engine) CacheBytes(ReplicaOptions options, long dataBytes)
+    {
+        long left = (long)(BoundBytes * PlannedShare) - WriteBufferBytes - (2 * LogBytes(options)) - dataBytes;
+        long caches = Math.Max(left, BoundBytes / 16);
+        return (caches * 3 / 4, caches / 4);
+    }
+}

@@ -1,0 +1,79 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Says which rows the next entries and reads will need, if the rows are on disk.</content>
+public sealed partial class GroupState
+{
+    /// <summary>Fetches the rows for the first of the entries that are applied next.</summary>
+    /// <param name="count">How many of the entries this covers; at least one.</param>
+    /// <returns>Null if those entries can be applied at once.</returns>
+    internal Task? FetchFor(ReadOnlySpan<LogEntry> entries, out int count)
+    {
+        count = entries.Length;
+        if (Rows.OnDisk?.BeginFetch() is not { } fetch) return null;
+        for (int i = 0; i < count; i++)
+        {
+            if (entries[i].Kind != EntryKind.Command) continue;
+            var commands = new CommandBatchReader(entries[i].Payload.Span);
+            while (commands.MoveNext())
+            {
+                // What these need depends on the state just before them, so they are fetched when they come first.
+                if (Operation.KindOf(commands.Operation) is OperationKind.Split or OperationKind.Expire)
+                    count = Math.Max(i, 1);
+                if (i < count) AddRowsOf(commands.Operation, fetch);
+            }
+        }
+        return fetch.Start();
+    }
+
+    /// <summary>Fetches the rows for a well-formed batch of reads; null if it can be served at once.</summary>
+    internal Task? FetchFor(ReadOnlySpan<byte> readBatch)
+    {
+        if (Rows.OnDisk?.BeginFetch() is not { } fetch) return null;
+        var reads = new ReadBatchReader(readBatch);
+        while (reads.MoveNext())
+        {
+            if (reads.IsScan)
+                fetch.AddScan(reads.Family, reads.Start, reads.End, reads.IsReverse,
+                    reads.Limit == 0 ? int.MaxValue : reads.Limit, PageBytesOf(in reads));
+            else
+                fetch.AddKey(reads.Family, reads.Key);
+        }
+        return fetch.Start();
+    }
+
+    private void AddRowsOf(ReadOnlySpan<byte> bytes, IRowFetch fetch)
+    {
+        ParsedOperation operation = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
+        if (status != AnswerStatus.Ok) return;
+        switch (operation.Kind)
+        {
+            case <= OperationKind.CompareAndSet:
+                fetch.AddKey(operation.Family, operation.Key);
+                break;
+            case OperationKind.Batch or OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide:
+                for (var keys = new OperationKeys(in operation, Limits); keys.MoveNext();)
+                    fetch.AddKey(keys.Family, keys.Key);
+                break;
+            case OperationKind.Finish:
+                foreach (PreparedPart part in Transactions.PartsOf(TransactionStep.Of(bytes).Id))
+                    foreach (WriteOperation write in part.Content.Writes) fetch.AddKey(write.Family, write.Key.Span);
+                break;
+            case OperationKind.Load:
+                for (var rows = new ByteReader(operation.Writes); EncodedRow.TryRead(ref rows, out EncodedRow row);)
+                    fetch.AddKey(row.Family, row.Key);
+                break;
+            case OperationKind.Expire:
+                for (int i = 0; i < IRows.Families; i++)
+                {
+                    FindRemovable((ColumnFamily)i, operation.Number, (int)operation.TotalBytes);
+                    foreach (byte[] key in _due) fetch.AddKey((ColumnFamily)i, key);
+                }
+                break;
+            case OperationKind.Split when CanSplitAt(operation.Key):
+                fetch.AddCut(operation.Key);
+                break;
+        }
+    }
+}

@@ -1,0 +1,140 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Storage;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests;
+
+/// <summary>Rows on disk and the log agree after a crash at any moment.</summary>
+public sealed class CheckpointTests
+{
+    private readonly FaultPoints _faults;
+
+    public CheckpointTests()
+    {
+    }
+
+    internal CheckpointTests(FaultPoints faults) => _faults = faults;
+
+    [Fact]
+    public void Rows_whose_log_was_cut_survive_a_power_failure()
+    {
+        var stage = new EngineStage(nodes: 1, _faults);
+        foreach (string value in new[] { "old", "new" })
+        {
+            stage.Put("a", value);
+            stage.Checkpoint(stage.FirstNode);
+        }
+        Assert.Equal(0, stage.Cluster.ReplicaOn(stage.FirstNode).LogBytes);
+        stage.Restart(stage.FirstNode);
+        Assert.Equal("new", stage.Cluster.Get(stage.Client, "a"));
+    }
+
+    [Fact]
+    public void An_entry_is_applied_once_wherever_a_checkpoint_is_interrupted()
+    {
+        for (int operations = 0; operations < 14; operations++)
+        {
+            var stage = new EngineStage(nodes: 1, _faults);
+            stage.Put("a", "x");
+            stage.Checkpoint(stage.FirstNode);
+            stage.Cluster.Run(() => stage.Client.AppendAsync("a"u8.ToArray(), "y"u8.ToArray()));
+            stage.Cluster.Disks[stage.FirstNode].PowerOffAfter(operations);
+            stage.Checkpoint(stage.FirstNode);
+            stage.Restart(stage.FirstNode);
+            string? value = stage.Cluster.Get(stage.Client, "a");
+            Assert.True(value == "xy", $"the row holds '{value}'");
+        }
+    }
+
+    [Fact]
+    public void A_checkpoint_waits_until_its_last_entry_is_in_the_replica_s_own_log()
+    {
+        var stage = new EngineStage(nodes: 3, _faults);
+        NodeName leader = stage.Cluster.Leader();
+        stage.Put("a", "old");
+        stage.Checkpoint(leader);
+        stage.Cluster.Disks[leader].HangFlushes("log");
+        stage.Put("a", "new");
+        stage.BeginCheckpoint(leader);
+        stage.Cluster.RunFor(Seconds(0.2));
+        stage.Restart(leader);
+        Assert.Equal("new", stage.Cluster.Get(stage.Client, "a"));
+    }
+
+    [Fact]
+    public void The_rows_of_a_replica_that_opens_slowly_are_kept()
+    {
+        var stage = new EngineStage(nodes: 1, _faults);
+        stage.Put("a", "kept");
+        stage.Checkpoint(stage.FirstNode);
+        stage.Cluster.Disks[stage.FirstNode].Latency = operation => operation.Path.Contains("snapshots")
+            ? new ValueTask(stage.Cluster.Time.AfterAsync(Seconds(1)))
+            : default;
+        stage.Restart(stage.FirstNode);
+        Assert.Equal("kept", stage.Cluster.Get(stage.Client, "a"));
+    }
+
+    [Fact]
+    public void The_changes_of_a_checkpoint_that_found_no_room_go_into_the_next()
+    {
+        var stage = new EngineStage(nodes: 1);
+        stage.Put("a", "1");
+        stage.Cluster.Disks[stage.FirstNode].FailNext(DiskOperationKind.Write, "rows", DiskFailure.Full);
+        stage.Checkpoint(stage.FirstNode);
+        Assert.NotNull(stage.Cluster.ReplicaOn(stage.FirstNode).SnapshotProblem);
+        stage.Cluster.RunFor(Seconds(2));
+        stage.Put("b", "2");
+        stage.Checkpoint(stage.FirstNode);
+        stage.Restart(stage.FirstNode);
+        Assert.Equal(("1", "2"), (stage.Cluster.Get(stage.Client, "a"), stage.Cluster.Get(stage.Client, "b")));
+    }
+
+    [Fact]
+    public void An_installation_that_is_interrupted_anywhere_leaves_no_rows_behind()
+    {
+        var stage = new EngineStage(nodes: 3);
+        (NodeName leader, NodeName behind) = (stage.Cluster.Leader(), stage.Cluster.Followers()[0]);
+        for (int operations = 4; operations < 36; operations += 2)
+        {
+            stage.Cluster.CrashNode(behind);
+            // The installation needs more than one batch.
+            for (int i = 0; i < 3; i++) stage.Put($"key-{i}", new string((char)('A' + operations), 800_000));
+            stage.Checkpoint(leader);
+            stage.Cluster.Run(() => stage.Cluster.ReplicaOn(leader).AskAsync<bool>(replica =>
+            {
+                replica.Core.Compact(replica.Storage.Snapshot!.Last.Index);
+                return true;
+            }));
+            stage.Cluster.Disks[behind].PowerOffAfter(operations);
+            stage.Cluster.StartNode(behind);
+            stage.Cluster.RunFor(Seconds(1));
+            stage.Restart(behind, CrashLoss.Random);
+            stage.Cluster.WaitForEqualReplicas();
+        }
+        stage.Cluster.RunUntil(() => stage.EngineOn(behind).Count == stage.EngineOn(leader).Count, Seconds(10),
+            "only one copy of the rows is left");
+    }
+
+    [Fact]
+    public void A_slow_engine_delays_calls_but_causes_no_election()
+    {
+        var stage = new EngineStage(nodes: 3, change: options => options with { RowCacheBytes = 1 << 20 });
+        stage.Put("a", "1");
+        stage.Cluster.WaitForEqualReplicas();
+        foreach (NodeName node in stage.Cluster.Names)
+        {
+            stage.Checkpoint(node);
+            stage.Cluster.EngineOf(node).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(2));
+        }
+        Replica leader = stage.Cluster.ReplicaOn(stage.Cluster.Leader());
+        (Term term, TimeSpan start) = (leader.Status.Term, stage.Cluster.Time.Now);
+
+        stage.Put("b", "2");
+        Assert.Null(stage.Cluster.Get(stage.Client, "c"));
+
+        Assert.True(stage.Cluster.Time.Now - start >= Seconds(4));
+        Assert.Equal((term, "leader"), (leader.Status.Term, leader.Status.Role));
+        Assert.All(stage.Cluster.Nodes.Values, node => Assert.Equal(0, node.States.Engine!.Unfetched));
+    }
+}

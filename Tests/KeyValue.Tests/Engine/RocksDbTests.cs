@@ -1,0 +1,137 @@
+using Orleans.Raft.KeyValue.RocksDb;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue.Tests;
+
+/// <summary>What the engine assumes about real RocksDB.</summary>
+public sealed class RocksDbTests : IAsyncLifetime
+{
+    private const int Rows = 4000;
+
+    private readonly LocalDisk _disk = new(Directory.CreateTempSubdirectory("rocks-").FullName);
+    private IRowEngine _engine = null!;
+
+    private string Folder => Path.Combine(_disk.FullPath, "rows");
+
+    public async Task InitializeAsync() => _engine = await RocksDbEngine.Instance.OpenAsync(_disk, 1 << 20);
+
+    public async Task DisposeAsync()
+    {
+        await _engine.DisposeAsync();
+        await _disk.DisposeAsync();
+        Directory.Delete(_disk.FullPath, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_damaged_file_fails_gets_and_cursors_instead_of_hiding_or_changing_rows()
+    {
+        await FillAsync();
+        // Opening moves the rows from RocksDB's log into its files.
+        await ReopenAsync();
+        await _engine.DisposeAsync();
+        string file = Directory.GetFiles(Folder, "*.sst").MaxBy(path => new FileInfo(path).Length)!;
+        byte[] content = await File.ReadAllBytesAsync(file);
+        content[content.Length / 3] ^= 1;
+        await File.WriteAllBytesAsync(file, content);
+        await InitializeAsync();
+
+        Assert.True(EngineDamage.IsIn(Record.Exception(() => Count(_engine.Latest))));
+        Assert.True(EngineDamage.IsIn(Record.Exception(() =>
+        {
+            for (int i = 0; i < Rows; i++) Assert.Equal(ValueOf(i), Get(KeyOf(i)));
+        })));
+
+        // A merge of files meets the damage too, and stops the writes.
+        await WriteAsync(batch => batch.Put(KeyOf(0), []), batch => batch.Put(KeyOf(Rows), []));
+        _engine.Reclaim([0], [255]);
+        await WaitAsync(() => _engine.Status.Failure is not null);
+        Assert.True(EngineDamage.IsIn(_engine.Status.Failure));
+    }
+
+    [Fact]
+    public async Task A_folder_that_has_lost_its_list_of_files_is_refused_and_left_alone()
+    {
+        await FillAsync();
+        await _engine.DisposeAsync();
+        File.Delete(Path.Combine(Folder, "CURRENT"));
+        string[] files = Directory.GetFiles(Folder);
+        await Assert.ThrowsAsync<CorruptionException>(InitializeAsync);
+        Assert.Equal(files, Directory.GetFiles(Folder));
+    }
+
+    [Fact]
+    public async Task Closing_ends_open_snapshots_and_cursors_and_frees_the_folder()
+    {
+        await FillAsync();
+        using IEngineReader snapshot = _engine.Snapshot();
+        using IEngineCursor cursor = snapshot.Cursor([0], [255]);
+        Assert.True(cursor.SeekAtOrAfter([]));
+        await ReopenAsync();
+        Assert.Throws<FencedException>(() => cursor.MoveNext());
+        Assert.Throws<FencedException>(() => snapshot.Get(KeyOf(0), new ByteBuffer()));
+        Assert.Equal(Rows, Count(_engine.Latest));
+    }
+
+    [Fact]
+    public async Task The_space_of_a_deleted_range_returns_and_a_snapshot_keeps_its_rows_until_then()
+    {
+        await FillAsync();
+        await ReopenAsync();
+        await WaitAsync(() => _engine.Status.DiskBytes > 200 * Rows);
+        using (IEngineReader snapshot = _engine.Snapshot())
+        {
+            await WriteAsync(batch => batch.DeleteRange(KeyOf(10), [255]));
+            Assert.Equal((Rows, 10), (Count(snapshot), Count(_engine.Latest)));
+        }
+        _engine.Reclaim([0], [255]);
+        await WaitAsync(() => _engine.Status.DiskBytes < 20 * Rows);
+    }
+
+    private static byte[] KeyOf(int number) => Bytes.Of($"key-{number:D5}");
+
+    private static byte[] ValueOf(int number)
+    {
+        byte[] value = new byte[256];
+        new Random(number).NextBytes(value);
+        return value;
+    }
+
+    private static int Count(IEngineReader reader)
+    {
+        int count = 0;
+        using IEngineCursor cursor = reader.Cursor([0], [255]);
+        for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext()) count++;
+        return count;
+    }
+
+    private static async Task WaitAsync(Func<bool> condition)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!condition()) await Task.Delay(20, deadline.Token);
+    }
+
+    private byte[] Get(byte[] key)
+    {
+        var value = new ByteBuffer();
+        _engine.Latest.Get(key, value);
+        return value.ToArray();
+    }
+
+    private Task FillAsync() => WriteAsync(batch =>
+    {
+        for (int i = 0; i < Rows; i++) batch.Put(KeyOf(i), ValueOf(i));
+    });
+
+    private async Task WriteAsync(params Action<IEngineBatch>[] changes)
+    {
+        using IEngineBatch batch = _engine.CreateBatch();
+        foreach (Action<IEngineBatch> change in changes) change(batch);
+        await _engine.WriteAsync(batch, isDurable: true);
+    }
+
+    private async Task ReopenAsync()
+    {
+        await _engine.DisposeAsync();
+        await InitializeAsync();
+    }
+}

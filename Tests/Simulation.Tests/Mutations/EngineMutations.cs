@@ -1,0 +1,33 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue.Tests;
+
+namespace Orleans.Raft.Mutations;
+
+/// <summary>Deliberate bugs in how rows are kept on disk.</summary>
+public sealed class EngineMutations
+{
+    [Fact]
+    public void Detects_a_log_that_is_cut_before_the_rows_are_durable() => Mutation.IsFound(
+        FaultPoint.RowsNotFlushed, "are missing",
+        faults => new CheckpointTests(faults).Rows_whose_log_was_cut_survive_a_power_failure());
+
+    [Fact]
+    public void Detects_rows_that_are_stored_without_their_applied_entry() => Mutation.IsFound(
+        FaultPoint.RowsWithoutAppliedEntry, "the row holds 'xyy'",
+        faults => new CheckpointTests(faults).An_entry_is_applied_once_wherever_a_checkpoint_is_interrupted());
+
+    [Fact]
+    public void Detects_rows_that_are_ahead_of_the_log() => Mutation.IsFound(
+        FaultPoint.RowsAheadOfLog, "which is not in its log",
+        faults => new CheckpointTests(faults).A_checkpoint_waits_until_its_last_entry_is_in_the_replica_s_own_log());
+
+    [Fact]
+    public void Detects_rows_that_return_after_a_split() => Mutation.IsFound(
+        FaultPoint.CutRowsKept, "a row that is gone has returned",
+        faults => Task.Run(() => RowsPropertyTests.RunAsync(RowsKind.Model, seed: 1, faults)).GetAwaiter().GetResult());
+
+    [Fact]
+    public void Detects_rows_that_are_deleted_while_the_log_names_them() => Mutation.IsFound(
+        FaultPoint.RecordedRowsDeleted, "are missing",
+        faults => new CheckpointTests(faults).The_rows_of_a_replica_that_opens_slowly_are_kept());
+}

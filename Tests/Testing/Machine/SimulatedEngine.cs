@@ -1,0 +1,29 @@
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.Testing;
+
+/// <summary>
+/// A model of the disk engine. It keeps its batches in one file of a simulated disk, so a crash loses what no durable
+/// batch covered, and the disk's faults apply to it. Its work runs on the caller's scheduler.
+/// </summary>
+public sealed class SimulatedEngine : DiskEngine
+{
+    /// <summary>Called before each piece of work, which waits for the result.</summary>
+    public Func<Task>? Latency { get; set; }
+
+    /// <summary>The engine that was opened last.</summary>
+    internal SimulatedRowEngine? Opened { get; private set; }
+
+    internal override string? WhyUnusable(IDisk disk) => null;
+
+    internal override async Task<IRowEngine> OpenAsync(IDisk disk, long writeBufferBytes) =>
+        Opened = new SimulatedRowEngine(this, await SimulatedEngineFile.OpenAsync(disk));
+
+    internal override async Task DeleteAsync(IDisk disk)
+    {
+        foreach (string name in (await disk.ListAsync("")).Intersect([Folder, TemporaryFolder]))
+            await disk.DeleteAsync(name);
+        await disk.FlushDirectoryAsync("");
+    }
+}

@@ -1,0 +1,127 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.Testing;
+
+/// <summary>The file of a <see cref="SimulatedEngine"/>: batches, each with its length and checksum.</summary>
+internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
+{
+    private IDiskFile _file = file;
+    private long _length;
+
+    /// <summary>The result of all batches.</summary>
+    public OrderedMap Data { get; } = new();
+
+    public long LengthBytes => _length;
+
+    public static async Task<SimulatedEngineFile> OpenAsync(IDisk disk)
+    {
+        bool exists = (await disk.ListAsync("")).Contains(DiskEngine.Folder);
+        IDiskFile file = await disk.OpenAsync(DiskEngine.Folder, create: !exists);
+        byte[] content = new byte[await file.GetLengthAsync()];
+        await file.ReadAsync(0, content);
+        var opened = new SimulatedEngineFile(disk, file);
+        opened.Replay(content);
+        // Batches behind a torn one must not come back when it is overwritten.
+        await file.WriteAndFlushAsync(opened._length, new byte[content.Length - opened._length]);
+        await disk.FlushDirectoryAsync("");
+        return opened;
+    }
+
+    public async Task AppendAsync(SimulatedBatch batch, bool isDurable)
+    {
+        byte[] record = Seal(batch);
+        await _file.WriteAsync(_length, record);
+        if (isDurable) await _file.FlushAsync();
+        _length += record.Length;
+        SimulatedBatch.Apply(batch.Bytes, Data);
+    }
+
+    /// <summary>Rewrites the file if most of it is outdated and the disk has room.</summary>
+    public async Task CompactAsync()
+    {
+        if (_length < (2 * Data.KeyValueBytes) + (16 << 10)) return;
+        using var all = new SimulatedBatch();
+        OrderedMapCursor cursor = Data.Cursor();
+        for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext()) all.Put(cursor.Key, cursor.Value);
+        byte[] record = Seal(all);
+        IDiskFile compacted = await disk.OpenAsync(DiskEngine.TemporaryFolder, create: true);
+        try
+        {
+            await compacted.WriteAndFlushAsync(0, record);
+        }
+        catch (DiskException full) when (full.Failure == DiskFailure.Full)
+        {
+            return;
+        }
+        await disk.RenameAsync(DiskEngine.TemporaryFolder, DiskEngine.Folder);
+        await disk.FlushDirectoryAsync("");
+        (_file, _length) = (await disk.OpenAsync(DiskEngine.Folder, create: false), record.Length);
+    }
+
+    private static byte[] Seal(SimulatedBatch batch)
+    {
+        var record = new ByteBuffer();
+        record.UInt32((uint)batch.Bytes.Length + 1);
+        record.UInt32(Crc32C.Compute(batch.Bytes));
+        record.Bytes(batch.Bytes);
+        return record.ToArray();
+    }
+
+    private void Replay(ReadOnlySpan<byte> content)
+    {
+        var reader = new ByteReader(content);
+        while (reader.TryUInt32(out uint length) && length > 0 && reader.TryUInt32(out uint checksum)
+            && reader.TryBytes(length - 1, out ReadOnlySpan<byte> batch) && Crc32C.Compute(batch) == checksum)
+        {
+            SimulatedBatch.Apply(batch, Data);
+            _length = content.Length - reader.Rest.Length;
+        }
+    }
+}
+
+/// <summary>A batch of a <see cref="SimulatedEngine"/>.</summary>
+internal sealed class SimulatedBatch : IEngineBatch
+{
+    private const byte Puts = 1, Deletes = 2, DeletesRange = 3;
+
+    private readonly ByteBuffer _changes = new();
+
+    public ReadOnlySpan<byte> Bytes => _changes.Written;
+
+    public static void Apply(ReadOnlySpan<byte> batch, OrderedMap data)
+    {
+        var reader = new ByteReader(batch);
+        while (reader.TryByte(out byte kind) && reader.TryBlock(out ReadOnlySpan<byte> key)
+            && reader.TryBlock(out ReadOnlySpan<byte> second))
+        {
+            if (kind == Puts) data.Set(key, second);
+            else if (kind == Deletes) data.Remove(key);
+            while (kind == DeletesRange && data.Cursor() is var cursor && cursor.SeekAtOrAfter(key)
+                && second.SequenceCompareTo(cursor.Key) > 0)
+                data.Remove(cursor.Key);
+        }
+    }
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Add(Puts, key, value);
+
+    public void Delete(ReadOnlySpan<byte> key) => Add(Deletes, key, []);
+
+    public void DeleteRange(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        Invariant.Require(start.SequenceCompareTo(end) < 0, "cannot delete an empty range");
+        Add(DeletesRange, start, end);
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private void Add(byte kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> second)
+    {
+        _changes.Byte(kind);
+        _changes.Block(key);
+        _changes.Block(second);
+    }
+}
