@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
@@ -28,6 +29,8 @@ internal sealed class BenchOptions
 
     public Option<long> Seed { get; } =
         new("--seed") { Description = "Chooses keys and values.", DefaultValueFactory = _ => 1 };
+
+    public Option<StoreEngine?> Engine { get; } = new("--engine") { Description = "Where the nodes keep their rows." };
 
     public Option<string> Data { get; } = new("--data")
     {

@@ -30,7 +30,7 @@ internal static class EmbeddedCommand
             "Puts and gets of a cluster in this process: three nodes, flushed to the disk.")
         {
             kinds, groups, options.Clients, options.Seconds, options.WarmUp, options.Runs, options.Keys, options.ValueBytes,
-                options.Seed, options.Data,
+                options.Seed, options.Data, options.Engine,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -38,8 +38,8 @@ internal static class EmbeddedCommand
             foreach (int count in Enumerable.Repeat(parsed.GetValue(groups)!, parsed.GetValue(options.Runs))
                 .SelectMany(counts => counts))
             {
-                await using EmbeddedLoad load =
-                    await EmbeddedLoad.StartAsync(parsed.GetValue(options.Data)!, cancellation, count);
+                await using EmbeddedLoad load = await EmbeddedLoad.StartAsync(
+                    parsed.GetValue(options.Data)!, cancellation, count, engine: parsed.GetValue(options.Engine));
                 await load.FillAsync(options.Plan(parsed, clients: 1), cancellation);
                 foreach (int clients in parsed.GetValue(options.Clients) is { Length: > 0 } given
                     ? given

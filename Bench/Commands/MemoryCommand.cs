@@ -13,7 +13,7 @@ internal static class MemoryCommand
         var command = new Command("memory",
             "Memory of an embedded cluster that holds many keys of 16 + 256 bytes, and its restart.")
         {
-            keys, options.Runs, options.Data,
+            keys, options.Runs, options.Data, options.Engine,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -21,8 +21,9 @@ internal static class MemoryCommand
                 "resident after it GB", "bytes per key and replica");
             for (int run = 0; run < parsed.GetValue(options.Runs); run++)
             {
-                MemoryResult result =
-                    await MemoryBenchmark.RunAsync(parsed.GetValue(options.Data)!, parsed.GetValue(keys), cancellation);
+                MemoryResult result = await MemoryBenchmark.RunAsync(
+                    parsed.GetValue(options.Data)!, parsed.GetValue(keys), cancellation,
+                    parsed.GetValue(options.Engine));
                 table.Add($"{parsed.GetValue(keys):N0}", $"{result.FillSeconds:0.0}",
                     $"{result.ResidentBytes / 1e9:0.00}",
                     $"{result.PeakBytes / 1e9:0.00}", $"{result.RestartSeconds:0.0}",
@@ -40,11 +41,14 @@ internal static class MemoryCommand
         Option<int> keys = Keys();
         var step = new Argument<string>("step");
         step.AcceptOnlyFromAmong(MemoryBenchmark.FillStep, MemoryBenchmark.ServeStep);
-        var command =
-            new Command(MemoryBenchmark.StepCommand, "A part of the memory command.") { step, keys, options.Data };
+        var command = new Command(MemoryBenchmark.StepCommand, "A part of the memory command.")
+        {
+            step, keys, options.Data, options.Engine,
+        };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) => parsed.GetValue(step) == MemoryBenchmark.FillStep
-            ? MemoryBenchmark.FillAsync(parsed.GetValue(options.Data)!, parsed.GetValue(keys), cancellation)
+            ? MemoryBenchmark.FillAsync(
+                parsed.GetValue(options.Data)!, parsed.GetValue(keys), parsed.GetValue(options.Engine), cancellation)
             : MemoryBenchmark.ServeAsync(parsed.GetValue(options.Data)!, parsed.GetValue(keys), cancellation));
         return command;
     }

@@ -29,21 +29,25 @@ internal sealed class EmbeddedLoad : IAsyncDisposable
 
     /// <param name="openStorage">See <see cref="EmbeddedOptions.OpenStorage"/>.</param>
     public static async Task<EmbeddedLoad> StartAsync(string parentDirectory, CancellationToken cancellationToken,
-        int groups = DefaultGroups, Func<NodeName, StorageContext, Task<INodeStorage>>? openStorage = null)
+        int groups = DefaultGroups, Func<NodeName, StorageContext, Task<INodeStorage>>? openStorage = null,
+        StoreEngine? engine = null)
     {
         ScratchDirectory directory = ScratchDirectory.Create(parentDirectory, "embedded");
-        EmbeddedCluster cluster = await StartClusterAsync(directory.Path, cancellationToken, groups, openStorage);
+        EmbeddedCluster cluster =
+            await StartClusterAsync(directory.Path, cancellationToken, groups, openStorage, engine);
         return new EmbeddedLoad(cluster, directory);
     }
 
     /// <summary>Starts a cluster for a measurement and waits until it serves.</summary>
     public static async Task<EmbeddedCluster> StartClusterAsync(string directory, CancellationToken cancellationToken,
-        int groups = DefaultGroups, Func<NodeName, StorageContext, Task<INodeStorage>>? openStorage = null)
+        int groups = DefaultGroups, Func<NodeName, StorageContext, Task<INodeStorage>>? openStorage = null,
+        StoreEngine? engine = null)
     {
         EmbeddedCluster cluster = await EmbeddedCluster.StartAsync(
             new EmbeddedOptions
             {
                 DataDirectory = directory, Groups = groups, OpenStorage = openStorage, Client = s_client,
+                Engine = engine,
             });
         await cluster.WaitForLeadersAsync(cancellationToken);
         return cluster;
@@ -51,11 +55,14 @@ internal sealed class EmbeddedLoad : IAsyncDisposable
 
     /// <summary>Writes each key once, with many callers.</summary>
     public static Task FillAsync(IKeyValueStore store, int keys, Func<int, byte[]> keyOf, byte[] value,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken) => FillAsync(store, keys, keyOf, _ => value, cancellationToken);
+
+    public static Task FillAsync(IKeyValueStore store, int keys, Func<int, byte[]> keyOf,
+        Func<int, ReadOnlyMemory<byte>> valueOf, CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, FillCallers).Select(async caller =>
         {
             for (int number = caller; number < keys; number += FillCallers)
-                await store.PutAsync(keyOf(number), value, cancellationToken: cancellationToken);
+                await store.PutAsync(keyOf(number), valueOf(number), cancellationToken: cancellationToken);
         }));
 
     public Task FillAsync(LoadPlan plan, CancellationToken cancellationToken) =>

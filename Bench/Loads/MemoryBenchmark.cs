@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime;
 using System.Text.Json;
 using Orleans.Raft.Embedded;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
@@ -30,30 +31,36 @@ internal static class MemoryBenchmark
 
     public const string ServeStep = "serve";
 
-    private static readonly TimeSpan s_stepTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_stepTimeout = TimeSpan.FromHours(1);
 
     /// <summary>The figures that a child process prints.</summary>
     private sealed record StepReport(double Seconds, long ResidentBytes, long PeakBytes);
 
     /// <exception cref="BenchException">A step failed.</exception>
     public static async Task<MemoryResult> RunAsync(string parentDirectory, int keys,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, StoreEngine? engine = null)
     {
         using ScratchDirectory directory = ScratchDirectory.Create(parentDirectory, "memory");
-        (StepReport filled, _) = await RunStepAsync(FillStep, directory.Path, keys, cancellationToken);
-        (StepReport served, TimeSpan serving) = await RunStepAsync(ServeStep, directory.Path, keys, cancellationToken);
+        (StepReport filled, _) = await RunStepAsync(FillStep, directory.Path, keys, engine, cancellationToken);
+        (StepReport served, TimeSpan serving) =
+            await RunStepAsync(ServeStep, directory.Path, keys, engine, cancellationToken);
         return new MemoryResult(
             filled.Seconds, filled.ResidentBytes, filled.PeakBytes, serving.TotalSeconds, served.ResidentBytes);
     }
 
     /// <summary>Runs in a child process: writes the keys and reports the result.</summary>
-    public static async Task FillAsync(string directory, int keys, CancellationToken cancellationToken)
+    public static async Task FillAsync(
+        string directory, int keys, StoreEngine? engine, CancellationToken cancellationToken)
     {
-        byte[] value = new byte[ValueBytes];
-        new Random(1).NextBytes(value);
-        await using EmbeddedCluster cluster = await EmbeddedLoad.StartClusterAsync(directory, cancellationToken);
+        // Equal values would compress to nothing on the disk.
+        const int Values = 1 << 14;
+        byte[] values = new byte[Values * ValueBytes];
+        new Random(1).NextBytes(values);
+        await using EmbeddedCluster cluster =
+            await EmbeddedLoad.StartClusterAsync(directory, cancellationToken, engine: engine);
         long began = Stopwatch.GetTimestamp();
-        await EmbeddedLoad.FillAsync(cluster.Client, keys, Key, value, cancellationToken);
+        await EmbeddedLoad.FillAsync(cluster.Client, keys, Key,
+            number => values.AsMemory(number % Values * ValueBytes, ValueBytes), cancellationToken);
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         long peak = MachineFacts.StatusBytes("VmHWM") ?? Environment.WorkingSet;
         Report(new StepReport(seconds, ResidentAfterCollection(), peak));
@@ -79,10 +86,11 @@ internal static class MemoryBenchmark
     }
 
     private static async Task<(StepReport Report, TimeSpan FirstLineAfter)> RunStepAsync(
-        string step, string directory, int keys, CancellationToken cancellationToken)
+        string step, string directory, int keys, StoreEngine? engine, CancellationToken cancellationToken)
     {
         ProcessStartInfo info = ChildProcess.Self(
             StepCommand, step, "--data", directory, "--keys", keys.ToString(CultureInfo.InvariantCulture));
+        if (engine is not null) info.ArgumentList.Add($"--engine={engine}");
         ChildResult child = await ChildProcess.RunAsync(info, "", s_stepTimeout, cancellationToken);
         StepReport report = child.Lines is [.., var last] && JsonSerializer.Deserialize<StepReport>(last) is { } read
             ? read
