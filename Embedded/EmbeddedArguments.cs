@@ -41,7 +41,7 @@ internal sealed class EmbeddedArguments
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
 
     private readonly Option<StoreEngine?> _engine = new("--engine")
-    { Description = "Where the nodes keep their rows. A store of the other engine is converted (default: it is kept)." };
+    { Description = "Where the nodes keep their rows. A store of the other engine is converted." };
     private readonly Option<bool> _withoutMajority = new("--without-majority")
     {
         Description = "Start even if most nodes have lost their data, so that 'recover' can be used."

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage;
@@ -47,7 +48,9 @@ public sealed class NodeStorage : INodeStorage
 
     public ulong? Written => _log.Written;
 
-    IDisk? INodeStorage.Disk => _disk;
+    /// <summary>The locked data directory, in which an engine may keep rows.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IDisk Disk => _disk;
 
     public TimeSpan SlowestFlush => _journal.Stall.LongestOfLastMinute;
 

@@ -112,7 +112,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         using GroupStateSnapshot snapshot = state.Snapshot();
         SnapshotFile converted =
             await SnapshotFiles.WriteAsync(storage, snapshot, state.LastApplied, state.Rows.OnDisk);
-        await storage.RecordSnapshotAsync(converted);
+        await storage.ReplaceSnapshotAsync(converted);
         return converted;
     }
 
@@ -122,7 +122,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         await using var installation = new DiskInstallation(_access, storage, file.Last, file.Checksum, limits);
         await SnapshotFiles.ReadAsync(storage, file, _access.Faults, (piece, _) => installation.AddAsync(piece));
         await installation.FinishAsync();
-        await storage.RecordSnapshotAsync(installation.File!);
+        await storage.ReplaceSnapshotAsync(installation.File!);
         return installation.File!;
     }
 }

@@ -59,7 +59,7 @@ internal interface ICheckpoint : IDisposable
     bool WritesInPlace { get; }
 
     /// <summary>Stores the state, and returns the file for the log to record.</summary>
-    /// <exception cref="DiskException">The state could not be stored. The earlier checkpoint is still valid.</exception>
+    /// <exception cref="DiskException">The state could not be stored. The earlier checkpoint stays valid.</exception>
     Task<SnapshotFile> WriteAsync();
 }
 

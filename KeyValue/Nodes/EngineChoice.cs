@@ -13,7 +13,7 @@ internal static partial class EngineChoice
     {
         var files = new FileStates(memory, options.Faults);
         // A database has no directory, so a slot always keeps its rows in memory.
-        if (storage.Disk is not { } disk) return files;
+        if (storage is not NodeStorage { Disk: var disk }) return files;
 
         IReadOnlyList<string> names = await disk.ListAsync("");
         bool hasEngine = names.Contains(DiskEngine.Folder);

@@ -263,7 +263,8 @@ public sealed partial class StoreNode : IAsyncDisposable
         string? problem = storage.Failure?.Message
             ?? (IsDismissed ? "it was removed from the cluster; stop it" : null)
             ?? Refusal ?? DescribeStall() ?? Space.Problem
-            ?? States.Engine?.Damage?.Message ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
+            ?? States.Engine?.Damage?.Message
+            ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
         return new NodeStatus(Name, IsUp: true, storage.LogBytes, storage.SnapshotFiles,
             Replicas.Sum(r => r.MemoryBytes), problem)
         {

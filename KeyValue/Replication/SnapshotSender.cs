@@ -25,7 +25,8 @@ internal sealed class SnapshotSender(Replica replica)
             Await(follower);
             return;
         }
-        ReplicaLog.SendingSnapshot(replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
+        ReplicaLog.SendingSnapshot(
+            replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
         var sending = new SnapshotSending(follower, replica.Core.Term, content) { ProgressAt = replica.Now };
         _sending[follower] = sending;
         ReadNextPart(sending);

@@ -249,7 +249,8 @@ internal sealed class SnapshotTaking
         _lengthBytes = lengthBytes;
         _trouble.Forget();
         ForgetBase();
-        ReplicaLog.SnapshotTaken(_replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, file.Last, lengthBytes);
+        ReplicaLog.SnapshotTaken(
+            _replica.Logger, _replica.Host.Name, _replica.Group, _replica.Id, file.Last, lengthBytes);
         CompactLog(file.Last.Index);
         _replica.Snapshots.Sender.StartAwaiting();
     }

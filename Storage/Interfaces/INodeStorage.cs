@@ -56,13 +56,6 @@ public interface INodeStorage : IAsyncDisposable
     ulong? Written => null;
 
     /// <summary>
-    /// The locked data directory, in which an engine may keep rows; null if the storage has none. It belongs to the
-    /// storage.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    IDisk? Disk => null;
-
-    /// <summary>
     /// Whether another process can open this storage without this process noticing. If so, linearizable reads must call
     /// <see cref="ConfirmAsync"/> first. False if a lock keeps other processes out.
     /// </summary>

@@ -50,6 +50,13 @@ public interface IReplicaStorage
     /// </summary>
     ValueTask RecordSnapshotAsync(SnapshotFile file);
 
+    /// <summary>
+    /// Like <see cref="RecordSnapshotAsync"/>, but the snapshot also replaces one that ends with the same entry. It
+    /// must be another form of the same state.
+    /// </summary>
+    ValueTask ReplaceSnapshotAsync(SnapshotFile file) =>
+        throw new NotSupportedException("This storage cannot replace a snapshot.");
+
     /// <summary>Opens a snapshot for reading: the recorded one, or one that is finished and not recorded yet. It stays
     /// readable until the reader is disposed.</summary>
     ValueTask<ISnapshotReader> OpenSnapshotAsync(SnapshotFile file);

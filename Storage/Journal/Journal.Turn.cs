@@ -95,7 +95,7 @@ internal sealed partial class Journal
         JournalGroup group = _writer.GroupOf(replica.Group);
         if (request.Kind == JournalRequestKind.Persist) return TryComposeWrite(group, request);
         if (request.Kind == JournalRequestKind.Open) ComposeOpening(group, replica);
-        else ComposeSnapshot(group, request.Snapshot!);
+        else ComposeSnapshot(group, request.Snapshot!, request.Replaces);
         return true;
     }
 
@@ -115,10 +115,12 @@ internal sealed partial class Journal
         replica.SetOpened(group.Meta.Incarnation, group.ToRecovered());
     }
 
-    private void ComposeSnapshot(JournalGroup group, SnapshotFile taken)
+    private void ComposeSnapshot(JournalGroup group, SnapshotFile taken, bool replaces)
     {
         // A newer snapshot may have been installed while this one was being written.
-        if (group.Meta.Snapshot is { } recorded && !SnapshotRegister.MayReplace(recorded, taken)) return;
+        if (group.Meta.Snapshot is { } recorded && taken.Last.Index <= recorded.Last.Index
+            && !(replaces && taken.Last == recorded.Last))
+            return;
         _writer.WriteMeta(group.Group, group.Meta with { Snapshot = taken });
     }
 

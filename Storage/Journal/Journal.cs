@@ -110,8 +110,10 @@ internal sealed partial class Journal
             () => _replicas.Retire(group, id));
     }
 
-    public async ValueTask RecordSnapshotAsync(ReplicaStorage replica, SnapshotFile file) => await EnqueueAsync(
-        new JournalRequest(JournalRequestKind.RecordSnapshot, replica, Snapshot: file), replica.ThrowIfNotCurrent);
+    public async ValueTask RecordSnapshotAsync(ReplicaStorage replica, SnapshotFile file, bool replaces) =>
+        await EnqueueAsync(
+            new JournalRequest(JournalRequestKind.RecordSnapshot, replica, Snapshot: file) { Replaces = replaces },
+            replica.ThrowIfNotCurrent);
 
     /// <summary>Completes when everything queued before is durable.</summary>
     public Task DrainAsync() => EnqueueAsync(new JournalRequest(JournalRequestKind.Drain), () => { });

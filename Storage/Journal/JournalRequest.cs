@@ -30,4 +30,8 @@ internal enum JournalRequestKind
 internal readonly record struct JournalRequest(
     JournalRequestKind Kind, ReplicaStorage? Replica = null, PersistRequest? Persist = null,
     IPersistenceObserver? Observer = null, SnapshotFile? Snapshot = null, byte[]? Formation = null,
-    (GroupId Group, ReplicaId Replica) Retired = default, TaskCompletionSource? Completion = null);
+    (GroupId Group, ReplicaId Replica) Retired = default, TaskCompletionSource? Completion = null)
+{
+    /// <summary>Whether the snapshot to record may end with the same entry as the recorded one.</summary>
+    public bool Replaces { get; init; }
+}

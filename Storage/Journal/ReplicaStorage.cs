@@ -68,17 +68,9 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
         return snapshots.CreateAsync(this, last);
     }
 
-    public ValueTask RecordSnapshotAsync(SnapshotFile file)
-    {
-        ThrowIfNotCurrent();
-        RequireOwn(file);
-        if (snapshots.IsSuperseded(file)) return ValueTask.CompletedTask;
-        // Check IsSuperseded again: a snapshot from the leader may supersede this one at any moment, which removes this
-        // one's file.
-        Invariant.Require(snapshots.IsFinished(file) || snapshots.IsSuperseded(file),
-            $"{group} cannot record snapshot {file.Last}: there is no finished file for it");
-        return journal.RecordSnapshotAsync(this, file);
-    }
+    public ValueTask RecordSnapshotAsync(SnapshotFile file) => RecordAsync(file, replaces: false);
+
+    public ValueTask ReplaceSnapshotAsync(SnapshotFile file) => RecordAsync(file, replaces: true);
 
     public ValueTask<ISnapshotReader> OpenSnapshotAsync(SnapshotFile file)
     {
@@ -143,6 +135,18 @@ internal sealed class ReplicaStorage(GroupId group, ReplicaId id, Journal journa
                 $"the entries of a write must have consecutive, positive indexes, "
                 + $"but this write starts at {entries[0].Index} and has {entries[i].Index} at position {i}");
         }
+    }
+
+    private ValueTask RecordAsync(SnapshotFile file, bool replaces)
+    {
+        ThrowIfNotCurrent();
+        RequireOwn(file);
+        if (snapshots.IsSuperseded(file)) return ValueTask.CompletedTask;
+        // Check IsSuperseded again: a snapshot from the leader may supersede this one at any moment, which removes this
+        // one's file.
+        Invariant.Require(snapshots.IsFinished(file) || snapshots.IsSuperseded(file),
+            $"{group} cannot record snapshot {file.Last}: there is no finished file for it");
+        return journal.RecordSnapshotAsync(this, file, replaces);
     }
 
     private void RequireOwn(SnapshotFile file)

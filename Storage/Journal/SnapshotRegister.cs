@@ -38,10 +38,6 @@ internal abstract class SnapshotRegister
     /// <summary>Guards the state of this class and of derived classes.</summary>
     protected Lock Sync { get; } = new();
 
-    /// <summary>Whether a snapshot is newer than the recorded one, or is another form of the same state.</summary>
-    public static bool MayReplace(SnapshotFile recorded, SnapshotFile file) =>
-        file.Last.Index > recorded.Last.Index || (file.Last == recorded.Last && file != recorded);
-
     /// <summary>The group's recorded snapshot; null if there is none.</summary>
     public SnapshotFile? RecordedOf(GroupId group)
     {
@@ -60,15 +56,16 @@ internal abstract class SnapshotRegister
     }
 
     /// <summary>
-    /// Whether this snapshot or a newer one is recorded, or its replica was removed. Another form of the recorded state
-    /// is not superseded, so that a node can change its engine without a new entry.
+    /// Whether this snapshot or a newer one is recorded, or its replica was removed. Another snapshot of the same entry
+    /// is not superseded, because <see cref="IReplicaStorage.ReplaceSnapshotAsync"/> may record it.
     /// </summary>
     public bool IsSuperseded(SnapshotFile file)
     {
         lock (Sync)
         {
             if (file.Replica <= _removed.GetValueOrDefault(file.Group)) return true;
-            return RecordedOf(file.Group) is { } recorded && !MayReplace(recorded, file);
+            return RecordedOf(file.Group) is { } recorded
+                && (recorded.Last.Index > file.Last.Index || recorded == file);
         }
     }
 
