@@ -33,13 +33,19 @@ internal sealed class StateOwner(
             // At the first load, the last writer can be a successor only if this silo has been declared dead.
             if (_hasLoaded ? !IsOwn(read) : read is not null && await death.IsDeclaredAsync(token)) break;
             if (await records.FenceAsync(key, read, NextStamp(), token) is not { } fenced) continue;
+            if (!_hasLoaded && activation is not null) OwningManager.Guard(activation, state.Name, this);
             _hasLoaded = true;
             return fenced;
         }
-        string reason = $"Another activation writes the transactional state '{state.Name}' of {state.Grain}. "
-            + "This activation stops; call the grain again.";
-        activation?.Deactivate(new DeactivationReason(DeactivationReasonCode.DuplicateActivation, reason), token);
-        throw new InconsistentStateException(reason);
+        throw new InconsistentStateException(GiveUp(token));
+    }
+
+    /// <summary>Whether no other activation has loaded the state since this one. If one has, this one stops.</summary>
+    public async Task<bool> ConfirmAsync(CancellationToken token)
+    {
+        if (IsOwn(await records.ReadAsync(key, token))) return true;
+        GiveUp(token);
+        return false;
     }
 
     /// <summary>Writes the record if it still has the expected version.</summary>
@@ -48,6 +54,14 @@ internal sealed class StateOwner(
     public Task<RecordWrite> WriteAsync(
         ReadOnlyMemory<byte> value, RecordVersion expected, bool addsState, CancellationToken token) =>
         records.WriteAsync(key, value, expected, token, NextStamp(), useReserve: !addsState);
+
+    private string GiveUp(CancellationToken token)
+    {
+        string reason = $"Another activation writes the transactional state '{state.Name}' of {state.Grain}. "
+            + "This activation stops; call the grain again.";
+        activation?.Deactivate(new DeactivationReason(DeactivationReasonCode.DuplicateActivation, reason), token);
+        return reason;
+    }
 
     private long NextStamp() => _firstStamp + _writes++;
 

@@ -6,12 +6,15 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Transactions;
+using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Orleans' own transaction protocol, with a commit record that is delayed as on a paused silo.</summary>
 public sealed class LateCommitTests
 {
+    private const string StateName = "balance";
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -49,6 +52,41 @@ public sealed class LateCommitTests
         Assert.Equal((100, 0), (await payer.Add(0), await receiver.Add(0)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replaced_manager_does_not_cancel_transactions_that_it_does_not_know(bool hasTransactionalStorage)
+    {
+        await using var silos = new ApplicationSilos();
+        int cancels = 0;
+        IHost silo = await silos.StartAsync("a", parts: builder => Configure(builder.AddOutgoingGrainCallFilter(call =>
+        {
+            if (call.MethodName == nameof(ITransactionalResourceExtension.Cancel)) Interlocked.Increment(ref cancels);
+            return call.Invoke();
+        }), hasTransactionalStorage));
+        IAccountGrain payer = silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("payer");
+        var receiver = new ParticipantId(StateName,
+            (GrainReference)silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("receiver"), ParticipantId.Role.Resource);
+        byte[] key = [];
+        silo.Get<InterceptedStore>().BeforeCommit = write => key = write.Writes[0].Key.ToArray();
+        await payer.Add(100);
+        silo.Get<InterceptedStore>().BeforeCommit = _ => { };
+        await PingAsync();
+        await RaftTestCluster.WaitAsync("the owner cancels", () => Task.FromResult(Volatile.Read(ref cancels) == 1));
+
+        // This is all that a second activation does before it can commit.
+        await new StateOwner(silo.Get<RecordStore>(), silo.Get<OwnDeath>(),
+            new StateRecord(payer.GetGrainId(), StateName), key, activation: null).LoadAsync(default);
+        await PingAsync();
+
+        await WaitUntilGoneAsync(silo, payer);
+        Assert.Equal(1, Volatile.Read(ref cancels));
+        Assert.Equal(100, await payer.Add(0));
+
+        Task PingAsync() => payer.AsReference<ITransactionManagerExtension>()
+            .Ping(StateName, Guid.NewGuid(), DateTime.UnixEpoch, receiver);
+    }
+
     private static void Configure(ISiloBuilder silo, bool hasTransactionalStorage)
     {
         silo.AddOrleansRaftGrainDirectory(ProviderCluster.DirectoryName).UseOrleansRaft().UseTransactions();
@@ -75,9 +113,11 @@ public sealed class LateCommitTests
 
     private static async Task DeactivateAsync(IHost silo, IGrain grain)
     {
-        RaftGrainDirectory directory = silo.Services.GetServices<RaftGrainDirectory>().First();
         await grain.AsReference<IGrainManagementExtension>().DeactivateOnIdle();
-        await RaftTestCluster.WaitAsync("the activation is gone",
-            async () => await directory.Lookup(grain.GetGrainId()) is null);
+        await WaitUntilGoneAsync(silo, grain);
     }
+
+    private static Task WaitUntilGoneAsync(IHost silo, IGrain grain) => RaftTestCluster.WaitAsync(
+        "the activation is gone", async () =>
+            await silo.Services.GetServices<RaftGrainDirectory>().First().Lookup(grain.GetGrainId()) is null);
 }
