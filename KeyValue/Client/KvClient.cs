@@ -8,13 +8,13 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 {
+    /// <summary>As many as a varint of five bytes holds.</summary>
+    private const int OwnNumberBits = 35;
+
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromMilliseconds(50);
 
     private readonly TimeProvider _time;
     private readonly long _startTimestamp;
-    /// <summary>As many as a varint of five bytes holds.</summary>
-    private const int OwnNumberBits = 35;
-
     private readonly ITimer _sweeper;
     private readonly Convoy? _writeConvoy;
     private readonly Convoy? _readConvoy;

@@ -85,7 +85,8 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         int port = isShared ? options.OwnPort("SeedPort", options.SeedPort ?? seeds[0].Port) : ChoosePort(here);
         bool isTaken = port == endpoints.SiloPort || port == endpoints.GatewayPort;
         // A silo that is not listed stands by as a spare seed, if the port that nobody chose for it happens to be free.
-        bool isOptional = seeds.Length > 0 && here.Length == 0 && options.SeedPort is null;
+        bool isOptional = seeds.Length > 0 && options.SeedPort is null
+            && (isShared ? here.Length == 0 : !here.Any(seed => seed.Port == port));
         if (port == 0 || (isOptional && (isTaken || LocalMachine.WhyNotFree(new(listens, port)) is not null)))
             return (seeds, null);
         if (isTaken)
@@ -136,16 +137,13 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         if (listed.Length < here.Length)
             throw OrleansRaftSiloOptions.Refuse("Seeds", options.Seeds, "a list that names this silo once, but each of "
                 + $"{string.Join(", ", here.AsEnumerable())} has its address or host name");
-        if (options.Instance > 0)
-        {
-            int own = options.OwnPort("SeedPort", options.SeedPort ?? HostAddress.SeedPort);
-            // If the list names this machine with other ports only, it means other instances.
-            return listed.Length == 0 || listed.Contains(own) ? own : 0;
-        }
-        int port = options.SeedPort ?? (listed is [int only] ? only : HostAddress.SeedPort);
-        return port == 0 || listed.Length == 0 || listed.Contains(port)
-            ? port
+        // A port that the list does not name makes this silo a spare seed beside the listed ones.
+        if (options.Instance > 0 || options.SeedPort is not null)
+            return options.OwnPort("SeedPort", options.SeedPort ?? HostAddress.SeedPort);
+        if (listed is [int only]) return only;
+        return listed.Length == 0 || listed.Contains(HostAddress.SeedPort)
+            ? HostAddress.SeedPort
             : throw OrleansRaftSiloOptions.Refuse("SeedPort", options.SeedPort, "one of the ports that Seeds lists for "
-                + $"this machine ({string.Join(", ", listed)}), or 0 for a silo that is not a seed");
+                + $"this machine ({string.Join(", ", listed)}), another for a spare seed, or 0 for no seed");
     }
 }

@@ -51,7 +51,8 @@ public sealed class OrleansRaftSiloOptions
     public int? GatewayPort { get; set; }
 
     /// <summary>The port of this silo as a seed, or 0 if it is not a seed. Needed only where several silos share an
-    /// address. Default: the port that the list of seeds gives for this machine.</summary>
+    /// address. A port that the list does not name makes a spare seed.
+    /// Default: the port that the list of seeds gives for this machine.</summary>
     public int? SeedPort { get; set; }
 
     /// <summary>

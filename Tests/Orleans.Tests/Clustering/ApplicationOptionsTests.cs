@@ -57,10 +57,15 @@ public sealed class ApplicationOptionsTests
     [InlineData("own,other", null, 11110)] // Resolves to a loopback address here.
     [InlineData("own.pods,other", null, 11110)] // Does not resolve yet.
     [InlineData("alias:1,alias:2", 2, 2)]
+    [InlineData("alias:1,alias:2", 3, 3)] // A spare seed.
     [InlineData("alias", 0, null)]
     [InlineData("other,owner,own.elsewhere", null, null)]
     public void A_silo_is_a_seed_if_the_list_names_it(string seeds, int? seedPort, int? expected) =>
         Assert.Equal(expected, Place(seeds, seedPort)?.Address.Port);
+
+    [Fact]
+    public void An_instance_that_the_list_does_not_name_stands_by_on_its_own_port() =>
+        Assert.Equal(7030, Place("alias:7000,alias:7010,alias:7020", 7000, instance: 3)?.Address.Port);
 
     [Theory]
     [InlineData("alias:1,alias:2", "one of the ports that Seeds lists for this machine (1, 2)")]
@@ -70,10 +75,10 @@ public sealed class ApplicationOptionsTests
     public void An_ambiguous_seed_list_is_refused(string seeds, string rule) =>
         Assert.Contains(rule, Assert.Throws<OrleansConfigurationException>(() => Place(seeds, null)).Message);
 
-    private static SeedSettings? Place(string seeds, int? seedPort)
+    private static SeedSettings? Place(string seeds, int? seedPort, int instance = 0)
     {
         IPAddress own = IPAddress.Parse("203.0.113.201"), other = IPAddress.Parse("203.0.113.202");
-        var options = new OrleansRaftSiloOptions { Seeds = seeds, SeedPort = seedPort };
+        var options = new OrleansRaftSiloOptions { Seeds = seeds, SeedPort = seedPort, Instance = instance };
         return new SeedList(options, "own", host => host switch
         {
             "alias" => [own],
