@@ -10,7 +10,8 @@ internal sealed class ChaosArguments
     private const int MostClients = 1_000;
 
     private readonly Option<string> _host = new("--host") { Description =
-        "silos (three processes) or embedded (one).", DefaultValueFactory = _ => "silos" };
+        "silos (three processes), engines (three that die while their engines work) or embedded (one).",
+        DefaultValueFactory = _ => "silos" };
     private readonly Option<double> _seconds = StrictCommandLine.Number("--seconds", 60, 0.001, MostSeconds,
         "Minimum duration. The run continues until a full history is checked and every fault has occurred.");
     private readonly Option<double?> _minutes = StrictCommandLine.Number("--minutes", 0.001, MostSeconds / 60,
@@ -22,7 +23,8 @@ internal sealed class ChaosArguments
     private readonly Option<double> _rate = StrictCommandLine.Number("--rate", 400.0, 1, 1_000_000,
         "Maximum operations per second, for all clients together.");
     private readonly Option<string[]> _faults = StrictCommandLine.List("--faults",
-        "Kinds of faults, comma-separated: kill, stop, full; embedded also node-kill, isolate, merge (default: all).");
+        "Kinds of faults, comma-separated: kill, stop, full; embedded also node-kill, isolate, merge; engines only "
+        + "checkpoint, compaction, split, installation, conversion, power (default: all).");
     private readonly Option<string?> _data = new("--data") { Description =
         "An empty directory (default: a new temporary one, removed if all is well)." };
     private readonly Option<string> _storeData = new("--data") { Required = true };
@@ -31,7 +33,7 @@ internal sealed class ChaosArguments
 
     public ChaosArguments()
     {
-        _host.AcceptOnlyFromAmong("silos", "embedded");
+        _host.AcceptOnlyFromAmong("silos", "engines", "embedded");
         _storeClients.Required = true;
         Store = new Command("store", "The child process of --host embedded.") { _storeData, _storeClients };
         Store.Hidden = true;

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orleans.Raft.Chaos;
 
 /// <summary>A chaos run, including its data directory and its report. Used by the command line and by tests.</summary>
-/// <param name="Host"><c>silos</c> or <c>embedded</c>.</param>
+/// <param name="Host"><c>silos</c>, <c>engines</c> or <c>embedded</c>.</param>
 /// <param name="Faults">Kinds of faults; null for all that the host and this machine permit.</param>
 /// <param name="Data">An empty directory; null for a new one, removed if all is well.</param>
 public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int Clients, double Rate,
@@ -67,9 +67,12 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
         int all = ChaosOptions.AllClients(Clients);
         if (Open is not null) return Open(directory, all);
         long diskBytes = SmallDiskFault.DiskBytes(Duration, Rate);
-        return Host == "silos"
-            ? new SilosChaosHost(directory, all, diskBytes)
-            : new EmbeddedChaosHost(directory, all, diskBytes);
+        return Host switch
+        {
+            "silos" => new SilosChaosHost(directory, all, diskBytes),
+            "engines" => new EnginesChaosHost(directory, all),
+            _ => new EmbeddedChaosHost(directory, all, diskBytes),
+        };
     }
 
     private string[] Choose(IChaosHost host)

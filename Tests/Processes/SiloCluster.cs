@@ -19,7 +19,8 @@ public sealed class SiloCluster : IDisposable
     private readonly string[] _arguments;
     private readonly List<SiloProcess?> _silos;
     private readonly Dictionary<int, string> _otherAssemblies = [];
-    private (SmallDisk Disk, string Directory)? _smallDisk;
+    private readonly Dictionary<int, string[]> _ownArguments = [];
+    private readonly Dictionary<int, (IReadOnlyList<string> Entrance, string Directory)> _disks = [];
 
     /// <summary>Creates a cluster of three silos on this machine's loopback.</summary>
     /// <param name="directory">Holds the silos' data, membership and logs.</param>
@@ -48,9 +49,13 @@ public sealed class SiloCluster : IDisposable
 
     public static string NameOf(int silo) => $"silo-{silo + 1}";
 
-    /// <summary>Puts the last silo's data on a small disk. Call this before that silo starts.</summary>
-    /// <param name="mounted">Where the disk is mounted.</param>
-    public void PutLastOn(SmallDisk disk, string mounted) => _smallDisk = (disk, mounted);
+    /// <summary>Puts a silo's data on a disk of its own. Call this before that silo starts.</summary>
+    /// <param name="entrance">A command prefix that runs a program where the disk is mounted.</param>
+    public void PutOn(int silo, IReadOnlyList<string> entrance, string directory) =>
+        _disks[silo] = (entrance, directory);
+
+    /// <summary>Gives a silo further options from its next start on.</summary>
+    public void UseArguments(int silo, params string[] arguments) => _ownArguments[silo] = arguments;
 
     /// <summary>Chooses the build that a silo runs from its next start on.</summary>
     /// <param name="assembly">The silo program of that build.</param>
@@ -91,6 +96,13 @@ public sealed class SiloCluster : IDisposable
         }
     }
 
+    /// <inheritdoc cref="SiloProcess.Ready"/>
+    public Task Ready(int silo) => _silos[silo]!.Ready;
+
+    /// <inheritdoc cref="SiloProcess.LoggedAsync"/>
+    public Task LoggedAsync(int silo, string text, CancellationToken cancellation) =>
+        _silos[silo]!.LoggedAsync(text, cancellation);
+
     public bool IsRunning(int silo) => _silos[silo] is { IsRunning: true };
 
     /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
@@ -112,13 +124,12 @@ public sealed class SiloCluster : IDisposable
     {
         string name = NameOf(index);
         _silos[index]?.Dispose();
-        (IReadOnlyList<string> entrance, string data) = index == _formed - 1 && _smallDisk is { } small
-            ? (small.Disk.Entrance, small.Directory)
-            : (_seats[index].Entrance, Path.Combine(_directory, "data"));
+        (IReadOnlyList<string> entrance, string data) =
+            _disks.GetValueOrDefault(index, (_seats[index].Entrance, Path.Combine(_directory, "data")));
         ProcessStartInfo start = ProgramFiles.Command(_otherAssemblies.GetValueOrDefault(index, _assembly),
         [
             "--name", name, "--data", data, "--membership", Path.Combine(_directory, "membership.json"),
-            .. _seats[index].Arguments, .. PartOf(index), .. _arguments,
+            .. _seats[index].Arguments, .. PartOf(index), .. _arguments, .. _ownArguments.GetValueOrDefault(index, []),
         ], entrance);
         _silos[index] = SiloProcess.Start(name, start, Path.Combine(_directory, $"{name}.log"));
     }

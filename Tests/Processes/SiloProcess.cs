@@ -57,6 +57,17 @@ public sealed class SiloProcess : IDisposable
         return new SiloProcess(process, name, ready.Task);
     }
 
+    /// <summary>Completes when the silo next logs a line that contains a text.</summary>
+    public async Task LoggedAsync(string text, CancellationToken cancellation)
+    {
+        var seen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data?.Contains(text, StringComparison.Ordinal) == true) seen.TrySetResult();
+        };
+        await seen.Task.WaitAsync(cancellation);
+    }
+
     /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> TerminateAsync()

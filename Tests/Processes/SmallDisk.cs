@@ -1,72 +1,31 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Globalization;
 
 namespace Orleans.Raft.Processes;
 
 /// <summary>
-/// A small disk in memory, mounted in its own namespace. It needs no privilege where user namespaces are allowed, and
-/// it disappears with the last process in the namespace. A holder process keeps it until this process ends.
+/// A small disk in memory. It needs no privilege where user namespaces are allowed.
 /// </summary>
 public sealed class SmallDisk : IDisposable
 {
     private const int ChunkBytes = 256 << 10;
     private const string Ballast = "ballast";
-    private const string Script =
-        "trap '' INT TERM; mount -t tmpfs -o size=$2,mode=700 tmpfs \"$1\" && echo mounted && exec cat";
+    private const string Mount = "mount -t tmpfs -o size=$2,mode=700 tmpfs \"$1\"";
 
-    private readonly Process _holder;
-    private readonly string _directory;
+    private readonly MountHolder _holder;
 
-    private SmallDisk(Process holder, string directory)
-    {
-        _holder = holder;
-        _directory = directory;
-    }
+    private SmallDisk(MountHolder holder) => _holder = holder;
 
     /// <summary>A command prefix that runs a program inside the disk's namespace.</summary>
     public IReadOnlyList<string> Entrance =>
-    [
-        "nsenter", "--target", _holder.Id.ToString(CultureInfo.InvariantCulture), "--user", "--mount",
-        "--preserve-credentials",
-    ];
+        ["nsenter", "--target", _holder.Id, "--user", "--mount", "--preserve-credentials"];
 
-    /// <summary>The mounted directory as seen from outside.</summary>
-    private string Outside => $"/proc/{_holder.Id}/root{_directory}";
+    private string Outside => _holder.Outside;
 
     /// <summary>Mounts a disk over an empty directory; null if that is not permitted here.</summary>
     /// <param name="reason">Why the disk could not be mounted.</param>
-    public static SmallDisk? TryMount(string directory, long bytes, out string? reason)
-    {
-        reason = null;
-        if (!OperatingSystem.IsLinux())
-        {
-            reason = "only Linux has mount namespaces";
-            return null;
-        }
-        Process holder;
-        try
-        {
-            string[] arguments = ["--user", "--map-root-user", "--mount", "sh", "-c", Script, "sh", directory,
-                bytes.ToString(CultureInfo.InvariantCulture)];
-            holder = Process.Start(new ProcessStartInfo("unshare", arguments)
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        }
-        catch (Win32Exception failure)
-        {
-            reason = $"unshare cannot be started: {failure.Message}";
-            return null;
-        }
-        if (holder.StandardOutput.ReadLine() == "mounted") return new SmallDisk(holder, directory);
-        reason = holder.StandardError.ReadToEnd().Trim().ReplaceLineEndings("; ");
-        holder.WaitForExit();
-        holder.Dispose();
-        return null;
-    }
+    public static SmallDisk? TryMount(string directory, long bytes, out string? reason) =>
+        MountHolder.TryStart(["--user", "--map-root-user", "--mount"], Mount, directory,
+            bytes.ToString(CultureInfo.InvariantCulture), out reason) is { } holder ? new SmallDisk(holder) : null;
 
     /// <summary>Makes a directory on the disk.</summary>
     public void MakeDirectory(string name) => Directory.CreateDirectory(Path.Combine(Outside, name));
@@ -88,12 +47,7 @@ public sealed class SmallDisk : IDisposable
     /// <summary>Frees the space that <see cref="Fill"/> used.</summary>
     public void Free() => File.Delete(Path.Combine(Outside, Ballast));
 
-    public void Dispose()
-    {
-        if (!_holder.HasExited) _holder.Kill();
-        _holder.WaitForExit();
-        _holder.Dispose();
-    }
+    public void Dispose() => _holder.Dispose();
 
     private static bool TryWrite(FileStream file, ReadOnlySpan<byte> bytes)
     {

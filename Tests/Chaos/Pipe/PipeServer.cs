@@ -87,6 +87,10 @@ public sealed class PipeServer(
                 return [];
             case "merge":
                 return [PipeText.Word(await MergeAsync(Key(words[0]), follow: words[1] == "1"))];
+            case "check":
+                return from check in await ReplicaCheck.RunAsync((KvClient)store)
+                       where check.Value is not { AllAgree: true } || check.Value.Missing.Any()
+                       select PipeText.Word($"the replicas of {check.Key} are not known to be equal");
             case "replicas":
                 return (await administration.GetStatusAsync()).Replicas.SelectMany(Describe);
             default:
