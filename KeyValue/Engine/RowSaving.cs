@@ -38,7 +38,8 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         if (old is not null && old.Source != target)
             for (int i = 0; i < IRows.Families; i++) await CopyAsync(old, (ColumnFamily)i);
 
-        bool isDurable = header is not null && !access.Faults.Has(FaultPoint.RowsNotFlushed);
+        bool isDurable = header is not null && !access.Faults.Has(FaultPoint.RowsNotFlushed)
+            && !(areNew && access.Faults.Has(FaultPoint.InstallationNotFlushed));
         bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
         await WriteBatchAsync(isDurable, batch =>
         {
@@ -99,6 +100,8 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         if (old is { Clip.IsWhole: false } && old.Source == target && !access.Faults.Has(FaultPoint.CutRowsKept))
             DeleteOutsideClip(batch, family, old);
 
+        if (access.Faults.Has(FaultPoint.EmptyRangeDeleted))
+            batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         bool mayHaveDeadlines = !areNew && old is not null && old.Earliest[(int)family] != long.MaxValue;
         OrderedMapCursor? cursor = changes[(int)family]?.Cursor();
         for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
@@ -106,9 +109,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             cursor!.FetchAhead();
             if (mayHaveDeadlines && FindOldDeadline(family, cursor.Key) is not 0 and var deadline)
                 batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, cursor.Key));
-            if (cursor.Header == ChangedRows.Tombstone)
+            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);
+            else if (!access.Faults.Has(FaultPoint.DeletedRowsKept))
                 batch.Delete(EngineFormat.RowKey(_key, Space, family, cursor.Key));
-            else AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);
         }
     }
 

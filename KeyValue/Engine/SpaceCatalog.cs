@@ -24,6 +24,14 @@ internal sealed class SpaceCatalog(FaultPoints faults)
         }
     }
 
+    public bool HasInstallation
+    {
+        get
+        {
+            lock (_lock) return _groups.Values.Any(all => all.Exists(space => space.Lease?.IsForInstallation == true));
+        }
+    }
+
     /// <summary>Adds a space that the engine held when it was opened.</summary>
     /// <param name="stored">What the log holds of the space's group.</param>
     public void Recover(RowSpace space, StoredReplica stored)

@@ -114,6 +114,8 @@ public sealed partial class Replica
 
     internal void Send(ReplicaId to, RaftMessage message)
     {
+        if (Faults.Has(FaultPoint.MessagesWaitForEngine) && UnsavedBytes is not null && Snapshots.Taking.IsUnderWay)
+            return;
         if (_members.AddressOf(to) is { } node) Host.Send(node, new MessageAddress(Group, Id, to), message);
     }
 

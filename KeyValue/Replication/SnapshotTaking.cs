@@ -76,6 +76,9 @@ internal sealed class SnapshotTaking
         }
     }
 
+    private bool IsHeldByInstallation => _replica.Faults.Has(FaultPoint.InstallationHoldsCheckpoints)
+        && _replica.Host.States.Engine?.Spaces.HasInstallation == true;
+
     /// <summary>How much a snapshot writes that has not changed.</summary>
     private long RewrittenBytes => _isOnDisk ? 0 : _lengthBytes;
 
@@ -108,7 +111,7 @@ internal sealed class SnapshotTaking
 
     public void TakeIfDue()
     {
-        if (_logWait is { } wait && _replica.Core.DurableIndex >= wait.Index)
+        if (_logWait is { } wait && _replica.Core.DurableIndex >= wait.Index && !IsHeldByInstallation)
         {
             _logWait = null;
             wait.Done.SetResult();
@@ -148,8 +151,8 @@ internal sealed class SnapshotTaking
         _peakStateBytes = 0;
         EntryId last = _replica.State.LastApplied;
         // An entry can be committed before it is durable here. After a crash, the rows must not be ahead of the log.
-        if (_checkpoint.WritesInPlace && _replica.Core.DurableIndex < last.Index
-            && !_replica.Faults.Has(FaultPoint.RowsAheadOfLog))
+        bool isAhead = _replica.Core.DurableIndex < last.Index && !_replica.Faults.Has(FaultPoint.RowsAheadOfLog);
+        if (_checkpoint.WritesInPlace && (isAhead || IsHeldByInstallation))
             _logWait = (last.Index, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         _ = TakeAsync(_checkpoint, _logWait?.Done.Task, last, _logBytesApplied, _replica.State.SnapshotBytes);
         if (_replica.Faults.Has(FaultPoint.LoanEndsBeforeSnapshotIsWritten)) _checkpoint.Dispose();

@@ -544,4 +544,31 @@ internal enum FaultPoint
     /// log can no longer name them.
     /// </summary>
     RecordedRowsDeleted,
+
+    /// <summary>
+    /// An installation is recorded before its rows are flushed. Breaks: the log is cut only to a checkpoint that is on
+    /// the disk.
+    /// </summary>
+    InstallationNotFlushed,
+
+    /// <summary>
+    /// A checkpoint forgets its deletions. Breaks: both engines give the same rows, totals and order of expiry.
+    /// </summary>
+    DeletedRowsKept,
+
+    /// <summary>
+    /// Every checkpoint deletes a range that is empty. Breaks: a range deletion, which slows the engine's cursors, is
+    /// written only where it removes rows.
+    /// </summary>
+    EmptyRangeDeleted,
+
+    /// <summary>
+    /// A replica sends nothing during a checkpoint. Breaks: a slow engine delays calls, never heartbeats.
+    /// </summary>
+    MessagesWaitForEngine,
+
+    /// <summary>
+    /// Checkpoints wait while a snapshot arrives at their node. Breaks: an installation holds up no other replica.
+    /// </summary>
+    InstallationHoldsCheckpoints,
 }

@@ -92,6 +92,8 @@ public sealed record ChaosCommand(string Host, TimeSpan Duration, int Seed, int 
         CancellationToken interrupt)
     {
         var options = new ChaosOptions(Duration, Seed, Clients, Rate, kinds);
+        // Each fault of the engines writes megabytes, and restarts a silo up to three times.
+        if (Host == "engines") options = options with { Limit = options.Limit + TimeSpan.FromMinutes(10) };
         report($"chaos: {Host}, seed {Seed}, {Clients} clients and {ChaosOptions.Writers} writers, at most {Rate} "
             + $"operations/s, faults: {string.Join(", ", kinds)}; over after {options.Limit.TotalSeconds:F0} s "
             + "at the latest");

@@ -100,12 +100,7 @@ public sealed class CheckpointTests
             stage.Cluster.CrashNode(behind);
             // The installation needs more than one batch.
             for (int i = 0; i < 3; i++) stage.Put($"key-{i}", new string((char)('A' + operations), 800_000));
-            stage.Checkpoint(leader);
-            stage.Cluster.Run(() => stage.Cluster.ReplicaOn(leader).AskAsync<bool>(replica =>
-            {
-                replica.Core.Compact(replica.Storage.Snapshot!.Last.Index);
-                return true;
-            }));
+            stage.CutLog(leader);
             stage.Cluster.Disks[behind].PowerOffAfter(operations);
             stage.Cluster.StartNode(behind);
             stage.Cluster.RunFor(Seconds(1));
@@ -114,6 +109,65 @@ public sealed class CheckpointTests
         }
         stage.Cluster.RunUntil(() => stage.EngineOn(behind).Count == stage.EngineOn(leader).Count, Seconds(10),
             "only one copy of the rows is left");
+    }
+
+    [Fact]
+    public void An_installed_snapshot_survives_a_power_failure()
+    {
+        var stage = new EngineStage(nodes: 3, _faults);
+        (NodeName leader, NodeName behind) = (stage.Cluster.Leader(), stage.Cluster.Followers()[0]);
+        stage.Cluster.CrashNode(behind);
+        stage.Put("a", "1");
+        stage.CutLog(leader);
+        stage.Cluster.StartNode(behind);
+        stage.Cluster.WaitForEqualReplicas();
+        stage.Restart(behind);
+        stage.Cluster.WaitForEqualReplicas();
+    }
+
+    [Fact]
+    public void A_deleted_row_stays_deleted_after_a_restart()
+    {
+        var stage = new EngineStage(nodes: 1, _faults);
+        stage.Put("a", "1");
+        stage.Checkpoint(stage.FirstNode);
+        stage.Cluster.Run(async () =>
+        {
+            await stage.Client.DeleteAsync("a"u8.ToArray());
+            return true;
+        });
+        stage.Checkpoint(stage.FirstNode);
+        string? failure = stage.Cluster.ReplicaOn(stage.FirstNode).StopReason;
+        Assert.True(failure is null, failure);
+        stage.Restart(stage.FirstNode);
+        Assert.True(stage.Cluster.Get(stage.Client, "a") is null, "the row has returned");
+    }
+
+    [Fact]
+    public void A_checkpoint_does_not_wait_for_another_group_s_installation()
+    {
+        var stage = new EngineStage(nodes: 1, _faults, change: options => options with { Groups = 2 });
+        stage.Put("!", "1");
+        StoreNode node = stage.Cluster.Nodes[stage.FirstNode];
+        Replica other = node.Find(new GroupId(2))!;
+        var unfinished =
+            new DiskInstallation(node.States.Engine!, other.Storage, default, checksum: 0, new StoreLimits());
+        stage.Checkpoint(stage.FirstNode);
+        Assert.Equal(0, stage.Cluster.ReplicaOn(stage.FirstNode).LogBytes);
+        Assert.True(unfinished.DisposeAsync().AsTask().IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public void A_stalled_checkpoint_causes_no_election()
+    {
+        var stage = new EngineStage(nodes: 3, _faults);
+        stage.Put("a", "1");
+        NodeName leader = stage.Cluster.Leader();
+        Term term = stage.Cluster.ReplicaOn(leader).Status.Term;
+        stage.Cluster.EngineOf(leader).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(3));
+        stage.Checkpoint(leader);
+        Assert.True(stage.Cluster.Names.All(node => stage.Cluster.ReplicaOn(node).Status.Term == term),
+            "a stalled checkpoint caused an election");
     }
 
     [Fact]

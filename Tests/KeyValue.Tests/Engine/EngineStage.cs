@@ -38,6 +38,17 @@ internal sealed class EngineStage
         WaitForCheckpoint(node);
     }
 
+    /// <summary>Takes a checkpoint and drops the log up to it, so that a follower that is away needs a snapshot.</summary>
+    public void CutLog(NodeName leader)
+    {
+        Checkpoint(leader);
+        Cluster.Run(() => Cluster.ReplicaOn(leader).AskAsync<bool>(replica =>
+        {
+            replica.Core.Compact(replica.Storage.Snapshot!.Last.Index);
+            return true;
+        }));
+    }
+
     public void WaitForCheckpoint(NodeName node) => Cluster.RunUntil(
         () => !Cluster.ReplicaOn(node).Snapshots.Taking.IsUnderWay, Seconds(20), "the checkpoint has ended");
 

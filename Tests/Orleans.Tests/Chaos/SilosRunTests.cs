@@ -22,14 +22,4 @@ public sealed class SilosRunTests(ITestOutputHelper output)
         Assert.All(command.Result.Faults.Values, count => Assert.True(count > 0));
         Assert.Contains("kill", command.Result.Faults.Keys);
     }
-
-    [ThoroughFact]
-    public async Task Three_silos_keep_their_guarantees_when_they_die_while_their_engines_work()
-    {
-        int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
-        output.WriteLine($"fresh seed {seed}");
-        var command = new ChaosCommand("engines", TimeSpan.Zero, seed, Clients: 4, Rate: 70, Faults: null, Data: null);
-        Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
-        Assert.Contains("compaction", command.Result!.Faults.Keys);
-    }
 }

@@ -30,4 +30,29 @@ public sealed class EngineMutations
     public void Detects_rows_that_are_deleted_while_the_log_names_them() => Mutation.IsFound(
         FaultPoint.RecordedRowsDeleted, "are missing",
         faults => new CheckpointTests(faults).The_rows_of_a_replica_that_opens_slowly_are_kept());
+
+    [Fact]
+    public void Detects_an_installation_that_a_crash_undoes() => Mutation.IsFound(
+        FaultPoint.InstallationNotFlushed, "are missing",
+        faults => new CheckpointTests(faults).An_installed_snapshot_survives_a_power_failure());
+
+    [Fact]
+    public void Detects_deleted_rows_that_return() => Mutation.IsFound(
+        FaultPoint.DeletedRowsKept, "has returned",
+        faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());
+
+    [Fact]
+    public void Detects_a_range_deletion_in_every_checkpoint() => Mutation.IsFound(
+        FaultPoint.EmptyRangeDeleted, "deleted again and again",
+        faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());
+
+    [Fact]
+    public void Detects_an_election_that_a_stalled_engine_causes() => Mutation.IsFound(
+        FaultPoint.MessagesWaitForEngine, "a stalled checkpoint caused an election",
+        faults => new CheckpointTests(faults).A_stalled_checkpoint_causes_no_election());
+
+    [Fact]
+    public void Detects_an_installation_that_holds_up_other_groups() => Mutation.IsFound(
+        FaultPoint.InstallationHoldsCheckpoints, "the checkpoint has ended",
+        faults => new CheckpointTests(faults).A_checkpoint_does_not_wait_for_another_group_s_installation());
 }

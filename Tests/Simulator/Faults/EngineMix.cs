@@ -23,11 +23,13 @@ internal sealed class EngineMix(SimulationOptions options)
         return _engines[node] = engine;
     }
 
-    /// <summary>Most work takes no time, some a few milliseconds, and a little much longer.</summary>
-    public Task WaitAsync(VirtualTime time) => _random.Next(100) switch
+    /// <summary>Most work takes no time, some a few milliseconds, and a little stalls beyond an election timeout.
+    /// </summary>
+    public Task WaitAsync(VirtualTime time) => _random.Next(1000) switch
     {
-        < 70 => Task.CompletedTask,
-        < 99 => time.AfterAsync(TimeSpan.FromMilliseconds(3 * _random.NextDouble())),
-        _ => time.AfterAsync(TimeSpan.FromMilliseconds(100 * _random.NextDouble())),
+        < 700 => Task.CompletedTask,
+        < 990 => time.AfterAsync(TimeSpan.FromMilliseconds(3 * _random.NextDouble())),
+        < 999 => time.AfterAsync(TimeSpan.FromMilliseconds(100 * _random.NextDouble())),
+        _ => time.AfterAsync(TimeSpan.FromMilliseconds(1200 * _random.NextDouble())),
     };
 }

@@ -7,8 +7,11 @@ namespace Orleans.Raft.Simulator;
 internal sealed partial class InvariantChecker
 {
     /// <summary>Records a vote or an acknowledgement (a promise) at the moment a node sends it.</summary>
-    public void NoteSent(NodeName from, MessageAddress address, RaftMessage message) =>
+    public void NoteSent(NodeName from, MessageAddress address, RaftMessage message)
+    {
+        _engineWaits.NoteSent(from, address.Group);
         NotePromise(from, address, message, cluster.YoungestReplicaOf(from, address.Group));
+    }
 
     /// <summary>
     /// Like <see cref="NoteSent"/>, for the earlier of two processes that have opened a node's storage. That process

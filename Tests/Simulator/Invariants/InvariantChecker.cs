@@ -22,6 +22,7 @@ internal sealed partial class InvariantChecker(
     private readonly SortedDictionary<GroupId, GroupRecord> _groups = [];
     private readonly Dictionary<Replica, (GroupRecord Group, ReplicaRecord Record)> _lives = [];
     private readonly Dictionary<Replica, ReplicaRecord> _earlier = [];
+    private readonly EngineWaits _engineWaits = new(cluster, violated);
     private readonly Queue<(GroupRecord Group, ulong Index, ReplicaRecord By, Configuration? Joint)> _unchecked = [];
 
     // The number of failed operations on each node's disk or database at the last check.
@@ -94,6 +95,7 @@ internal sealed partial class InvariantChecker(
         }
         (GroupRecord group, ReplicaRecord record) = known;
         record.Turns = replica.Turns;
+        _engineWaits.Check(node, replica);
         if (!replica.HasCurrentSummary) violated($"{node} {group.Group} shows other threads an outdated summary");
         RaftNode core = replica.Core;
         record.Configurations = (record.Configurations.Now, core.Configuration);

@@ -15,6 +15,9 @@ public sealed class SimulatedEngine : DiskEngine
     /// <summary>The engine that was opened last.</summary>
     internal SimulatedRowEngine? Opened { get; private set; }
 
+    /// <summary>How many pieces of work the engine was given.</summary>
+    internal long Requests { get; set; }
+
     internal override string? WhyUnusable(IDisk disk) => null;
 
     internal override async Task<IRowEngine> OpenAsync(IDisk disk, long writeBufferBytes) =>

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Testing;
 /// <summary>The file of a <see cref="SimulatedEngine"/>: batches, each with its length and checksum.</summary>
 internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
 {
+    private readonly HashSet<string> _deletedInVain = [];
     private IDiskFile _file = file;
     private long _length;
 
@@ -35,7 +36,8 @@ internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
         await _file.WriteAsync(_length, record);
         if (isDurable) await _file.FlushAsync();
         _length += record.Length;
-        SimulatedBatch.Apply(batch.Bytes, Data);
+        SimulatedBatch.Apply(batch.Bytes, Data, range => Invariant.Require(_deletedInVain.Add(range),
+            "an empty range is deleted again and again, which slows every cursor"));
     }
 
     /// <summary>Rewrites the file if most of it is outdated and the disk has room.</summary>
@@ -90,17 +92,21 @@ internal sealed class SimulatedBatch : IEngineBatch
 
     public ReadOnlySpan<byte> Bytes => _changes.Written;
 
-    public static void Apply(ReadOnlySpan<byte> batch, OrderedMap data)
+    /// <param name="inVain">Is told of each range deletion that has no effect.</param>
+    public static void Apply(ReadOnlySpan<byte> batch, OrderedMap data, Action<string>? inVain = null)
     {
         var reader = new ByteReader(batch);
         while (reader.TryByte(out byte kind) && reader.TryBlock(out ReadOnlySpan<byte> key)
             && reader.TryBlock(out ReadOnlySpan<byte> second))
         {
+            int before = data.Count;
             if (kind == Puts) data.Set(key, second);
             else if (kind == Deletes) data.Remove(key);
             while (kind == DeletesRange && data.Cursor() is var cursor && cursor.SeekAtOrAfter(key)
                 && second.SequenceCompareTo(cursor.Key) > 0)
                 data.Remove(cursor.Key);
+            if (kind == DeletesRange && data.Count == before)
+                inVain?.Invoke($"{Convert.ToHexString(key)}-{Convert.ToHexString(second)}");
         }
     }
 

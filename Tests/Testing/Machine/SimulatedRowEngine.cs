@@ -73,6 +73,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
 
     public async Task<T> RunAsync<T>(Func<T> work, bool isUrgent)
     {
+        _kind.Requests++;
         await Task.Factory.StartNew(static () => { }, default, TaskCreationOptions.None, TaskScheduler.Current);
         if (_kind.Latency is { } latency) await latency();
         RequireOpen();
