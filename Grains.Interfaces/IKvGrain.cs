@@ -50,6 +50,20 @@ public interface IKvGrain : IGrainWithIntegerKey
     Task<KvPage> Scan(KvScan scan);
 
     /// <summary>
+    /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
+    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
+    /// </summary>
+    [Alias("DeleteRange"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
+    Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement DeleteRange.");
+
+    /// <summary>Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot.</summary>
+    [Alias("Count"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
+    Task<long> Count(KvRange range, KvFamily family = KvFamily.Default,
+        KvConsistency consistency = KvConsistency.Linearizable) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement Count.");
+
+    /// <summary>
     /// The value of a key with its version and its remaining time to live; null if the key is missing.
     /// </summary>
     [Alias("Read"), NeedsUpgradedSilo]

@@ -1,15 +1,20 @@
 using System.ComponentModel;
+using System.Reflection;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
-/// Marks a grain method that version 0.1.0 does not have. A call that reaches a 0.1.0 silo fails with the code
+/// Marks a grain method that earlier versions do not have. A call that reaches such a silo fails with the code
 /// <c>UpgradeNeeded</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [AttributeUsage(AttributeTargets.Method)]
 [InvokableBaseType(typeof(GrainReference), typeof(Task<>), typeof(RequestForUpgradedSilo<>))]
-public sealed class NeedsUpgradedSiloAttribute : Attribute;
+public sealed class NeedsUpgradedSiloAttribute : Attribute
+{
+    /// <summary>The first version that has the method.</summary>
+    public string Version { get; set; } = "0.2.0";
+}
 
 /// <summary>A call of a method with <see cref="NeedsUpgradedSiloAttribute"/>. Orleans runs it as a filter around the
 /// call.</summary>
@@ -23,11 +28,12 @@ public abstract class RequestForUpgradedSilo<TResult> : TaskRequest<TResult>, IO
         {
             await context.Invoke();
         }
-        // Orleans generates a request type for each method, and a 0.1.0 silo fails to load the type of a newer method.
+        // Orleans generates a request type for each method, and an older silo fails to load the type of a newer method.
         catch (TypeLoadException failure) when (failure.Message.Contains(GetMethodName(), StringComparison.Ordinal))
         {
+            string? version = GetMethod().GetCustomAttribute<NeedsUpgradedSiloAttribute>()?.Version;
             throw new KvGrainException("UpgradeNeeded",
-                $"{GetMethodName()} needs all nodes to run version 0.2.0 or later; nothing was changed.");
+                $"{GetMethodName()} needs all nodes to run version {version} or later; nothing was changed.");
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <remarks>
 /// With the code <c>OutcomeUnknown</c>, a write may or may not be applied. With all other codes nothing was changed:
 /// <c>Unavailable</c>, <c>Conflict</c>, <c>EmptyKey</c>, <c>KeyTooLarge</c>, <c>ValueTooLarge</c>, <c>BatchTooLarge</c>,
-/// <c>BadArgument</c>, <c>AccessDenied</c> and, while a silo still runs version 0.1.0, <c>UpgradeNeeded</c> and
+/// <c>BadArgument</c>, <c>AccessDenied</c> and, while a silo still runs an older version, <c>UpgradeNeeded</c> and
 /// <c>CrossGroup</c>.
 /// </remarks>
 [GenerateSerializer, Alias("Orleans.Raft.KvGrainException")]

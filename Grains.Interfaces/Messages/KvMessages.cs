@@ -43,7 +43,12 @@ public sealed record KvWrite(
 public sealed record KvScan(
     [property: Id(0)] byte[] Start, [property: Id(1)] byte[] End, [property: Id(2)] int PageRows = 1000,
     [property: Id(3)] bool Reverse = false, [property: Id(4)] KvFamily Family = KvFamily.Default,
-    [property: Id(5)] KvConsistency Consistency = KvConsistency.Linearizable);
+    [property: Id(5)] KvConsistency Consistency = KvConsistency.Linearizable)
+{
+    /// <summary>Whether to leave out the values. A silo of an earlier version than 0.3.0 ignores this.</summary>
+    [Id(6)]
+    public bool KeysOnly { get; init; }
+}
 
 /// <summary>A key and its value.</summary>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvRow")]

@@ -162,7 +162,8 @@ public sealed class SiloNode : IAsyncDisposable
             Memory = Options.Memory,
             Engine = Options.Engine,
             DiskEngine = Options.DiskEngine,
-            HasOlderHosts = Options.KeepFormats ? () => true : Options.Slots is null ? null : _versions.HasOlderSilo,
+            HasOlderHosts = Options.KeepFormats ? () => true : null,
+            LevelLimit = Options.Slots is null ? null : _versions.FindLowestLevel,
         }), context => Options.OpenStorage(Name, context), _network);
     }
 

@@ -56,7 +56,10 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         int bytes = 0;
         // Read one extra row to find out whether another page follows.
         var options =
-            new ScanOptions((ColumnFamily)scan.Family, (Consistency)scan.Consistency, scan.PageRows + 1, scan.Reverse);
+            new ScanOptions((ColumnFamily)scan.Family, (Consistency)scan.Consistency, scan.PageRows + 1, scan.Reverse)
+            {
+                KeysOnly = scan.KeysOnly,
+            };
         await foreach (KeyValueEntry row in store.Client.ScanAsync(scan.Start, scan.End, options))
         {
             int size = row.Key.Length + row.Value.Length;
@@ -69,6 +72,18 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         }
         return new KvPage([.. rows], null);
     });
+
+    public Task<long> DeleteRange(KvRange range, KvFamily family) =>
+        GuardAsync(() => store.Client.DeleteRangeAsync(RangeOf(range), (ColumnFamily)family));
+
+    public Task<long> Count(KvRange range, KvFamily family, KvConsistency consistency) => GuardAsync(() =>
+        store.Client.CountAsync(RangeOf(range), new ReadOptions((ColumnFamily)family, (Consistency)consistency)));
+
+    // Null must not mean "unbounded": a forgotten bound would then delete far too much.
+    private static KeyRange RangeOf(KvRange? range) => range is { Start: not null, End: not null }
+        ? new KeyRange(range.Start, range.End)
+        : throw new KeyValueArgumentException("BadArgument",
+            "The range, or one of its bounds, is null; nothing was changed. Pass an empty array for an open bound.");
 
     /// <summary>
     /// Converts the store's exceptions to <c>KvGrainException</c>, which every Orleans client can deserialize.

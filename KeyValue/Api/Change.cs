@@ -6,7 +6,8 @@ public enum ChangeKind : byte
     /// <summary>
     /// The watch reports every change from here on, and none before. Read the range now to get its current content.
     /// This is the first event unless a token resumes an earlier watch. It comes again if the store no longer has all
-    /// changes since the last event, and after a restore or a recovery, which can take changes back.
+    /// changes since the last event, after a large range delete, and after a restore or a recovery, which can take
+    /// changes back.
     /// </summary>
     Start = 0,
 

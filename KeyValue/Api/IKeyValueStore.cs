@@ -104,6 +104,47 @@ public interface IKeyValueStore
     IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOptions options = default, CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
+    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
+    /// </summary>
+    /// <remarks>
+    /// It takes one log entry for each group, and the deadline applies to each. A key that a transaction has locked is
+    /// removed after that transaction. If a group loses more than 1,000 keys, watchers of the range get
+    /// <see cref="ChangeKind.Start"/> instead of each key.
+    /// </remarks>
+    /// <exception cref="OutcomeUnknownException">Some of the keys may have been removed.</exception>
+    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
+    async Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default)
+    {
+        long count = 0;
+        foreach (KeyRange part in ReservedKeys.Spare(range))
+        {
+            var keys = new ScanOptions(family) { KeysOnly = true };
+            await foreach (KeyValueEntry row in ScanAsync(part.Start, part.End, keys, cancellationToken))
+            {
+                await DeleteAsync(row.Key, family, cancellationToken);
+                count++;
+            }
+        }
+        return count;
+    }
+
+    /// <summary>
+    /// Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot, and the deadline
+    /// applies to each page. A group that lies wholly in the range answers from its totals.
+    /// </summary>
+    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
+    async Task<long> CountAsync(
+        KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default)
+    {
+        long count = 0;
+        var keys = new ScanOptions(options.Family, options.Consistency) { KeysOnly = true };
+        await foreach (KeyValueEntry _ in ScanAsync(range.Start, range.End, keys, cancellationToken)) count++;
+        return count;
+    }
+
     /// <summary>Reads a key's value, version and remaining time to live; null if the key is missing.</summary>
     Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default) =>
@@ -189,7 +230,11 @@ public readonly record struct ReadOptions(
 /// <param name="Limit">The maximum number of rows; 0 means all.</param>
 public readonly record struct ScanOptions(
     ColumnFamily Family = ColumnFamily.Default, Consistency Consistency = Consistency.Linearizable, int Limit = 0,
-    bool Reverse = false);
+    bool Reverse = false)
+{
+    /// <summary>Whether to leave out the values. Each row then has an empty one.</summary>
+    public bool KeysOnly { get; init; }
+}
 
 /// <summary>A key and its value.</summary>
 public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);

@@ -15,12 +15,8 @@ public sealed partial class KvClient
         // The known level may be out of date, so ask the cluster.
         await LoadRoutesAsync(deadline, cancellationToken);
         await WaitForLevelAsync(deadline, cancellationToken);
-        return _routes!.Ranges.Level switch
-        {
-            0 => FeatureLevel.First.Program,
-            FeatureLevel.Versions => "0.2.0",
-            int level when level == FeatureLevel.Highest.Number => FeatureLevel.Highest.Program,
-            _ => throw new UpgradeNeededException("The cluster's formats are newer than this client; use a newer one."),
-        };
+        return _routes!.Ranges.Level is var level && level <= FeatureLevel.Highest.Number
+            ? FeatureLevel.Of(level).Program
+            : throw new UpgradeNeededException("The cluster's formats are newer than this client; use a newer one.");
     }
 }

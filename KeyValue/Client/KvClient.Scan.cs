@@ -20,36 +20,47 @@ public sealed partial class KvClient
 
         var position = new ScanPosition(start.ToArray(), end.ToArray(), options.Reverse);
         int remaining = options.Limit == 0 ? int.MaxValue : options.Limit;
-        int lockWaits = 0;
+        byte flags = options.Reverse ? ReadBatchWriter.Reverse : (byte)0;
+        // Older nodes send the values, which are then dropped here.
+        if (options.KeysOnly && routes.Ranges.Level >= FeatureLevel.Ranges) flags |= ReadBatchWriter.KeysOnly;
         while (!position.IsDone && remaining > 0)
         {
-            GroupDescriptor group = position.NextGroup(_routes!.Ranges);
-            (byte[] from, byte[] to) = position.Within(group);
-            var read = new ReadBatchWriter();
-            read.AddScan(options.Family, from, to, remaining, options.Reverse, routes.Limits.ScanPageBytes);
-            OperationAnswer answer = await Send(group.Group, KindOf(options.Consistency), read.ToArray(), deadline,
-                expected: null, canMove: false, cancellationToken);
-            if (answer.Status == AnswerStatus.WrongRange)
-            {
-                Learn(answer.Descriptor!);
-                bool isLocked = answer.Descriptor!.Group == group.Group && answer.Descriptor.ContainsRange(from, to);
-                if (isLocked) await WaitForLockAsync(lockWaits++, deadline);
-                else if (position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
-                if (Now >= deadline)
-                    throw new UnavailableException("No replica could serve the scan before its deadline "
-                        + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");
-                continue;
-            }
-            if (answer.Status != AnswerStatus.Page)
-                throw new KeyValueArgumentException("BadArgument", $"{group.Group} refused the scan: {answer.Status}.");
+            (GroupDescriptor group, OperationAnswer answer) =
+                await ReadPageAsync(position, options with { Limit = remaining }, flags, deadline, cancellationToken);
             foreach (KeyValueEntry row in answer.Rows)
             {
-                yield return row;
+                yield return options.KeysOnly ? row with { Value = default } : row;
                 remaining--;
             }
             position.Advance(group, answer, routes.Limits.MaxKeyBytes);
             // Restart the deadline, so that the caller's time spent on the rows does not count.
-            if (answer.Rows.Length > 0) (deadline, lockWaits) = (NextDeadline(), 0);
+            if (answer.Rows.Length > 0) deadline = NextDeadline();
+        }
+    }
+
+    /// <summary>Reads or counts the next page, in the group that owns it. It waits for locks.</summary>
+    private async Task<(GroupDescriptor Group, OperationAnswer Answer)> ReadPageAsync(
+        ScanPosition position, ScanOptions options, byte flags, TimeSpan deadline, CancellationToken token)
+    {
+        for (int lockWaits = 0; ;)
+        {
+            GroupDescriptor group = position.NextGroup(_routes!.Ranges);
+            (byte[] from, byte[] to) = position.Within(group);
+            var read = new ReadBatchWriter();
+            read.AddRange(options.Family, from, to, options.Limit, flags, Limits.ScanPageBytes);
+            OperationAnswer answer = await Send(group.Group, KindOf(options.Consistency), read.ToArray(), deadline,
+                expected: null, canMove: false, token);
+            if (answer.Status == (flags == ReadBatchWriter.CountOnly ? AnswerStatus.Counted : AnswerStatus.Page))
+                return (group, answer);
+            if (answer.Status != AnswerStatus.WrongRange)
+                throw new KeyValueArgumentException("BadArgument", $"{group.Group} refused the scan: {answer.Status}.");
+            Learn(answer.Descriptor!);
+            bool isLocked = answer.Descriptor!.Group == group.Group && answer.Descriptor.ContainsRange(from, to);
+            if (isLocked) await WaitForLockAsync(lockWaits++, deadline);
+            else if (position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
+            if (Now >= deadline)
+                throw new UnavailableException("No replica could serve the scan before its deadline "
+                    + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");
         }
     }
 
@@ -72,7 +83,11 @@ public sealed partial class KvClient
 
         public void Advance(GroupDescriptor group, in OperationAnswer answer, int maxKeyBytes)
         {
-            if (answer.HasMore)
+            if (answer is { Status: AnswerStatus.Counted, Content.Length: > 0 })
+            {
+                _start = answer.Content;
+            }
+            else if (answer.HasMore)
             {
                 byte[] last = answer.Rows[^1].Key.ToArray();
                 if (reverse) _end = last;
@@ -90,6 +105,9 @@ public sealed partial class KvClient
                 _start = group.End;
             }
         }
+
+        /// <summary>Goes forwards to the end of a part that <see cref="Within"/> gave, or to a key inside it.</summary>
+        public void AdvanceTo(byte[] key) => (_start, IsDone) = (key, key.AsSpan().SequenceEqual(_end));
 
         /// <summary>
         /// The smallest valid key after the given key; null if there is none. This is the key followed by a zero byte,

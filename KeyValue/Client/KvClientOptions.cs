@@ -36,6 +36,9 @@ public sealed record KvClientOptions
     /// </summary>
     public bool Convoys { get; init; } = true;
 
+    /// <summary>See <see cref="Operation.DeleteRange"/>. Tests lower it, to make large ranges of few rows.</summary>
+    internal int MostListedRows { get; init; } = Operation.MostListedRows;
+
     /// <summary><see cref="Timeout"/>, but at most a century, so that computing a deadline cannot overflow.</summary>
     internal TimeSpan BoundedTimeout => new(Math.Min(Timeout.Ticks, 36_500 * TimeSpan.TicksPerDay));
 

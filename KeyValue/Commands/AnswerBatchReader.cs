@@ -44,6 +44,12 @@ public ref struct AnswerBatchReader
     /// <summary>The version in a Committed, Conflict or Row answer, or the abort counter in an Aborted one.</summary>
     internal readonly FoundVersion Version => new((long)_number, _detail);
 
+    /// <summary>The number of rows in a Counted answer.</summary>
+    internal readonly long CountedRows => (long)_number;
+
+    /// <summary>In a Counted answer: the key at which to go on; empty if the range has ended.</summary>
+    internal readonly ReadOnlySpan<byte> NextKey => _content;
+
     /// <summary>The group's descriptor in a WrongRange answer. Decoded on every call.</summary>
     public readonly GroupDescriptor Descriptor =>
         Require(AnswerStatus.WrongRange) ? GroupDescriptor.Decode(_content) : throw Malformed();
@@ -115,6 +121,9 @@ public ref struct AnswerBatchReader
                 return TryReadVersion();
             case AnswerStatus.Conflict:
                 return TryReadVersion() && _reader.TryPositive(out _detail) && _detail <= int.MaxValue;
+            case AnswerStatus.Counted:
+                // Without a row before the next key, the caller might ask for the same range for ever.
+                return TryReadVersion() && _reader.TryBlock(out _content) && (_content.IsEmpty || _number > 0);
             case AnswerStatus.Row:
                 return TryReadVersion() && _reader.TryPositive(out _detail) && _reader.TryBlock(out _content);
             default:

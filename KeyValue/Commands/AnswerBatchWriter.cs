@@ -85,6 +85,16 @@ public sealed class AnswerBatchWriter
         Count++;
     }
 
+    /// <summary>Adds <see cref="AnswerStatus.Counted"/>.</summary>
+    /// <param name="next">Empty if the range has ended.</param>
+    internal void AddCounted(long rows, ReadOnlySpan<byte> next)
+    {
+        _buffer.Byte((byte)AnswerStatus.Counted);
+        _buffer.Varint((ulong)rows);
+        _buffer.Block(next);
+        Count++;
+    }
+
     /// <summary>Adds <see cref="AnswerStatus.Conflict"/>.</summary>
     internal void AddConflict(FoundVersion found)
     {

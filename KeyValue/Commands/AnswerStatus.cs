@@ -15,7 +15,10 @@ public enum AnswerStatus : byte
     /// <summary>A get did not find the key.</summary>
     NotFound = 3,
 
-    /// <summary>A compare-and-set changed nothing; carries the value found, if any.</summary>
+    /// <summary>
+    /// A compare-and-set changed nothing; carries the value found, if any. Or a range delete changed nothing; carries
+    /// the first locked key.
+    /// </summary>
     Mismatch = 4,
 
     /// <summary>A page of a scan: its rows, and whether there are more.</summary>
@@ -93,4 +96,10 @@ public enum AnswerStatus : byte
     /// decreases, so a retry is rejected too.
     /// </summary>
     Aborted = 21,
+
+    /// <summary>
+    /// Carries how many rows a range delete removed, or a count found. If a count stopped before the end of its range,
+    /// it also carries the key at which to go on.
+    /// </summary>
+    Counted = 22,
 }

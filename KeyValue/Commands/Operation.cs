@@ -80,6 +80,11 @@ public enum OperationKind : byte
 
     /// <summary>Makes the versions of later writes higher than a given one.</summary>
     RaiseVersions = 23,
+
+    /// <summary>
+    /// Removes all rows of a range, which the group must own. It needs <see cref="FeatureLevel.Ranges"/>.
+    /// </summary>
+    DeleteRange = 24,
 }
 
 /// <summary>
@@ -90,7 +95,7 @@ public enum OperationKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Operation
 {
-    internal const OperationKind LastKind = OperationKind.RaiseVersions;
+    internal const OperationKind LastKind = OperationKind.DeleteRange;
     internal const byte HasExpected = 1;
     internal const byte HasReplacement = 2;
 
@@ -194,7 +199,12 @@ public static partial class Operation
         kind is OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide;
 
     /// <summary>The <see cref="FeatureLevel"/> that a group needs for an operation.</summary>
-    internal static int LevelOf(OperationKind? kind) => kind >= OperationKind.Transaction ? FeatureLevel.Versions : 0;
+    internal static int LevelOf(OperationKind? kind) => kind switch
+    {
+        OperationKind.DeleteRange => FeatureLevel.Ranges,
+        >= OperationKind.Transaction => FeatureLevel.Versions,
+        _ => 0,
+    };
 
     /// <summary>An operation's kind, from its first byte; null if it is empty or the kind is unknown.</summary>
     public static OperationKind? KindOf(ReadOnlySpan<byte> operation) =>

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>One answer, copied out of a reply.</summary>
-/// <param name="Version">Set for Committed, Conflict, Row and Aborted.</param>
+/// <param name="Version">Set for Committed, Conflict, Row and Aborted. For Counted it holds the rows.</param>
 internal readonly record struct OperationAnswer(
     AnswerStatus Status, byte[]? Content = null, SessionId Session = default, KeyValueEntry[]? Page = null,
     bool HasMore = false, GroupDescriptor? Descriptor = null, FoundVersion Version = default)
@@ -28,6 +28,8 @@ internal readonly record struct OperationAnswer(
                 AnswerStatus.WrongRange => new OperationAnswer(reader.Status, Descriptor: reader.Descriptor),
                 AnswerStatus.Committed or AnswerStatus.Conflict or AnswerStatus.Aborted =>
                     new OperationAnswer(reader.Status, Version: reader.Version),
+                AnswerStatus.Counted =>
+                    new OperationAnswer(reader.Status, reader.NextKey.ToArray(), Version: new(reader.CountedRows)),
                 AnswerStatus.Row => new OperationAnswer(reader.Status, reader.Value.ToArray(), Version: reader.Version),
                 _ => new OperationAnswer(reader.Status, reader.HasValue ? reader.Value.ToArray() : null),
             };

@@ -101,6 +101,7 @@ internal ref partial struct ParsedOperation
             OperationKind.Transaction => ReadTransaction(ref reader, limits, ref operation),
             OperationKind.Note => ReplicaNote.TryRead(ref reader, out _) ? AnswerStatus.Ok : AnswerStatus.Malformed,
             OperationKind.Load or OperationKind.RaiseVersions => ReadRestoring(ref reader, limits, ref operation),
+            OperationKind.DeleteRange => ReadRange(ref reader, limits, ref operation),
             OperationKind.Expire => ReadExpire(ref reader, ref operation),
             >= OperationKind.Prepare and <= OperationKind.Resolve => ReadStep(ref reader, limits, ref operation),
             _ => AnswerStatus.Malformed,

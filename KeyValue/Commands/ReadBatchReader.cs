@@ -40,6 +40,12 @@ public ref struct ReadBatchReader
 
     public bool IsReverse { get; private set; }
 
+    /// <summary>Whether a scan leaves out the values.</summary>
+    internal bool IsKeysOnly { get; private set; }
+
+    /// <summary>Whether a scan is answered by <see cref="AnswerStatus.Counted"/> instead of its rows.</summary>
+    internal bool IsCount { get; private set; }
+
     /// <summary>A scan's maximum bytes per page; 0 for the store's page size.</summary>
     public int MaxBytes { get; private set; }
 
@@ -88,6 +94,7 @@ public ref struct ReadBatchReader
     private bool TryReadGet()
     {
         Start = End = default;
+        IsKeysOnly = IsCount = false;
         bool read = _items.Bytes.TryBlock(out ReadOnlySpan<byte> key) && !key.IsEmpty;
         Key = key;
         return read;
@@ -99,13 +106,15 @@ public ref struct ReadBatchReader
         bool read =
             _items.Bytes.TryBlock(out ReadOnlySpan<byte> start) & _items.Bytes.TryBlock(out ReadOnlySpan<byte> end);
         read &= _items.Bytes.TryPositive(out long limit) && limit <= int.MaxValue;
-        read &= _items.Bytes.TryByte(out byte flags) && flags <= ReadBatchWriter.Reverse;
+        read &= _items.Bytes.TryByte(out byte flags) && flags <= ReadBatchWriter.CountOnly;
         read &= _items.Bytes.TryPositive(out long maxBytes) && maxBytes <= int.MaxValue;
         if (!read) return false;
         Start = start;
         End = end;
         Limit = (int)limit;
-        IsReverse = flags == ReadBatchWriter.Reverse;
+        IsReverse = (flags & ReadBatchWriter.Reverse) != 0;
+        IsKeysOnly = (flags & ReadBatchWriter.KeysOnly) != 0;
+        IsCount = flags == ReadBatchWriter.CountOnly;
         MaxBytes = (int)maxBytes;
         return true;
     }

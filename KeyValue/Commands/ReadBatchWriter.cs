@@ -14,6 +14,10 @@ public sealed class ReadBatchWriter
     internal const byte Row = 3;
     internal const byte Reverse = 1;
 
+    // These flags of a scan need FeatureLevel.Ranges. A count has no other flag.
+    internal const byte KeysOnly = 2;
+    internal const byte CountOnly = 4;
+
     private readonly ByteBuffer _buffer = new();
 
     public ReadBatchWriter() => Reset();
@@ -62,7 +66,11 @@ public sealed class ReadBatchWriter
     /// <see cref="StoreLimits.ScanPageBytes"/>. Pass 0 to use that limit.
     /// </param>
     public void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, int limit, bool reverse,
-        int maxBytes = 0)
+        int maxBytes = 0) => AddRange(family, start, end, limit, reverse ? Reverse : (byte)0, maxBytes);
+
+    /// <summary>Like <see cref="AddScan"/>. A page counts its rows' values, even if it leaves them out.</summary>
+    internal void AddRange(
+        ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, int limit, byte flags, int maxBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(limit);
         ArgumentOutOfRangeException.ThrowIfNegative(maxBytes);
@@ -71,7 +79,7 @@ public sealed class ReadBatchWriter
         _buffer.Block(start);
         _buffer.Block(end);
         _buffer.Varint((ulong)limit);
-        _buffer.Byte(reverse ? Reverse : (byte)0);
+        _buffer.Byte(flags);
         _buffer.Varint((ulong)maxBytes);
         Count++;
     }

@@ -76,7 +76,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
                 if (!registry.Take(from, report, node.Now)) return;
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
                 if (registry.RaiseLevel(node.Now))
-                    ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Highest.Program);
+                    ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
                 if (registry.Revision != before) _runs.NoteNews();
                 answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Leaderless)]);
             }

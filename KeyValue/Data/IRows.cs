@@ -27,6 +27,8 @@ internal interface IRows : IDisposable
     /// <summary>Null if all rows are in memory.</summary>
     IRowsOnDisk? OnDisk { get; }
 
+    long CountOf(ColumnFamily family);
+
     /// <summary>Counts the rows that have a deadline.</summary>
     long CountDeadlines();
 
@@ -48,6 +50,14 @@ internal interface IRows : IDisposable
 
     /// <summary>Removes a row; false if it was missing.</summary>
     bool Remove(ColumnFamily family, ReadOnlySpan<byte> key);
+
+    /// <summary>Removes the rows of a range, in a time that hardly depends on their number, and counts them.</summary>
+    /// <param name="range">Its start is below its end. Its bytes must never change.</param>
+    /// <param name="listed">
+    /// Receives either all their keys, in any order, or none. It gets them if the range had at most
+    /// <paramref name="mostListed"/> rows, both now and when it was fetched.
+    /// </param>
+    long RemoveRange(ColumnFamily family, KeyRange range, int mostListed, List<byte[]> listed);
 
     /// <summary>Opens a cursor, which must be disposed before the next write.</summary>
     IRowCursor Cursor(ColumnFamily family);

@@ -9,6 +9,9 @@ internal interface IRowsOnDisk
     /// <summary>The estimated heap use of the changes that no checkpoint has stored yet.</summary>
     long UnsavedBytes { get; }
 
+    /// <summary>The bytes of the rows that range deletes have removed, and whose space only a checkpoint frees.</summary>
+    long RemovedBytes { get; }
+
     /// <summary>The time in which the node's background checks can read all its rows.</summary>
     TimeSpan ShortestCheckInterval { get; }
 
@@ -35,6 +38,9 @@ internal interface IRowFetch
 
     /// <summary>Prepares <see cref="IRows.CutFrom"/>. The rows should not change until then.</summary>
     void AddCut(ReadOnlySpan<byte> key);
+
+    /// <summary>Prepares the next <see cref="IRows.RemoveRange"/>. Single rows may change until then.</summary>
+    void AddRemoval(ColumnFamily family, KeyRange range, int mostListed);
 
     /// <summary>Starts to read; null if everything is in memory already.</summary>
     Task? Start();

@@ -33,6 +33,8 @@ internal sealed class MemoryRows : IRows
 
     public OrderedMap this[ColumnFamily family] => _families[(int)family];
 
+    public long CountOf(ColumnFamily family) => this[family].Count;
+
     public long CountDeadlines() => _families.Sum(family => (long)family.CountDeadlines());
 
     public long EarliestDeadline(ColumnFamily family) => this[family].EarliestDeadline;
@@ -54,6 +56,22 @@ internal sealed class MemoryRows : IRows
         this[family].Set(key, value, header);
 
     public bool Remove(ColumnFamily family, ReadOnlySpan<byte> key) => this[family].Remove(key);
+
+    public long RemoveRange(ColumnFamily family, KeyRange range, int mostListed, List<byte[]> listed)
+    {
+        OrderedMapCursor cursor = this[family].Cursor();
+        bool found = cursor.SeekAtOrAfter(range.Start.Span);
+        for (; found && range.Contains(cursor.Key); found = cursor.MoveNext())
+        {
+            listed.Add(cursor.Key);
+            if (listed.Count <= mostListed) continue;
+            listed.Clear();
+            return this[family].RemoveRange(range);
+        }
+        // After a cut, the map would copy every node at its next write.
+        foreach (byte[] key in listed) Remove(family, key);
+        return listed.Count;
+    }
 
     public IRowCursor Cursor(ColumnFamily family) => new MapRowCursor(this[family].Cursor());
 

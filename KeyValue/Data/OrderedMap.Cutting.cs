@@ -21,6 +21,14 @@ public sealed partial class OrderedMap
         return right;
     }
 
+    /// <summary>Removes the keys of a range by two cuts, and returns their number.</summary>
+    internal int RemoveRange(KeyRange range)
+    {
+        OrderedMap removed = CutFrom(range.Start.Span);
+        if (!range.End.IsEmpty) Join(removed.CutFrom(range.End.Span), isAbove: true);
+        return removed.Count;
+    }
+
     /// <summary>
     /// Cuts a tree into the keys below a key and the rest. Both parts keep the tree's height; an empty part is null.
     /// </summary>

@@ -78,6 +78,16 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
         if (old.Deadlines > 0) _deadlines?.Remove(key);
     }
 
+    /// <summary>Forgets the changes in a range. The caller hides the saved rows.</summary>
+    /// <param name="removed">The totals of the range's rows.</param>
+    public void RemoveRange(KeyRange range, RowTotals removed)
+    {
+        Totals -= removed;
+        _latest?.RemoveRange(range);
+        _saving?.RemoveRange(range);
+        _deadlines?.RemoveRange(range);
+    }
+
     public IRowCursor Cursor(SavedRows? saved) => new LayeredCursor(
         LayeredCursor.Over(_latest?.Cursor()), LayeredCursor.Over(_saving?.Cursor()), saved?.Cursor(family));
 
@@ -160,7 +170,7 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
                 _nextSaved = deadline;
                 return;
             }
-            if (saved.Clip.Contains(key) && !TryGet(key, out _, out _)) AddDeadline(key, deadline);
+            if (saved.Clip.Contains(family, key) && !TryGet(key, out _, out _)) AddDeadline(key, deadline);
         }
         _nextSaved = long.MaxValue;
     }

@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue;
 /// These rows read the engine's latest data, because a snapshot of an idle group would keep the old rows of all other
 /// groups alive. That is safe while a checkpoint writes, because the changes in memory hide every key that it touches.
 /// </remarks>
-internal sealed class DiskRows : IRows, IRowsOnDisk
+internal sealed partial class DiskRows : IRows, IRowsOnDisk
 {
     [ThreadStatic]
     private static ByteBuffer? t_value;
@@ -69,6 +69,8 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
         new RowSource(access.Engine, lease), KeyClip.Whole, [long.MaxValue, long.MaxValue, long.MaxValue],
         access.Cache.NewOwner()));
 
+    public long CountOf(ColumnFamily family) => _families[(int)family].Totals.Count;
+
     public long CountDeadlines() => Totals.Deadlines;
 
     public long EarliestDeadline(ColumnFamily family) => _families[(int)family].EarliestDeadline;
@@ -89,7 +91,7 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
             value = changed;
             return true;
         }
-        if (_saved is not { } saved || !saved.Clip.Contains(key)) return false;
+        if (_saved is not { } saved || !saved.Clip.Contains(family, key)) return false;
 
         ByteBuffer stored = t_value ??= new ByteBuffer();
         stored.Clear();
@@ -106,17 +108,18 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
     /// <summary>Whether <see cref="TryGet"/> needs no disk. A cached row then counts as used.</summary>
     public bool IsInMemory(ColumnFamily family, ReadOnlySpan<byte> key) =>
         _saved is not { } saved || _access.Cache.Touch(saved.CacheOwner + (int)family, key)
-        || !saved.Clip.Contains(key) || _families[(int)family].TryGet(key, out _, out _);
+        || !saved.Clip.Contains(family, key) || _families[(int)family].TryGet(key, out _, out _);
 
     public void Set(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
-        _changes++;
-        _families[(int)family].Set(key, value, header, TotalsOf(family, key));
+        RowTotals old = TotalsOf(family, key);
+        NoteChange(family, key, old, RowTotals.OfRow(key.Length + value.Length, header));
+        _families[(int)family].Set(key, value, header, old);
     }
 
     public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
-        _changes++;
+        NoteChange(family, key, old: default, RowTotals.OfRow(key.Length + value.Length, header));
         _families[(int)family].Set(key, value, header, old: default);
     }
 
@@ -124,7 +127,7 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
     {
         RowTotals old = TotalsOf(family, key);
         if (old.Count == 0) return false;
-        _changes++;
+        NoteChange(family, key, old, row: default);
         _families[(int)family].Remove(key, old, mayBeSaved: _saved is not null);
         return true;
     }
@@ -168,12 +171,14 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
         _saved = _saved is null ? null : _saved with { Clip = _saved.Clip.Below(key) };
         _nextClip = _nextClip?.Below(key);
         _changes++;
+        _survey = null;
         return new DiskRowView(_access, families, pinned);
     }
 
     public void Join(MemoryRows other, bool isAbove, long shiftMilliseconds)
     {
         _changes++;
+        _survey = null;
         for (int i = 0; i < _families.Length; i++)
         {
             other[(ColumnFamily)i].ShiftDeadlines(shiftMilliseconds);
@@ -210,6 +215,7 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
         {
             Totals = Array.ConvertAll(_families, family => family.Totals),
             HasShrunk = hasShrunk,
+            RemovedBytes = RemovedBytes,
         };
     }
 
@@ -221,6 +227,7 @@ internal sealed class DiskRows : IRows, IRowsOnDisk
         {
             _saved?.Source.Release();
             _saved = result with { Source = result.Source.Share(), Clip = _nextClip! };
+            RemovedBytes -= saving.RemovedBytes;
             for (int i = 0; i < _families.Length; i++) _families[i].EndSaving(result.Earliest[i]);
         }
         else if (!_isDisposed)

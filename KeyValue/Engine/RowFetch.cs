@@ -12,6 +12,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     private List<(ColumnFamily Family, byte[] Key)>? _keys;
     private List<Action>? _scans;
     private byte[]? _cut;
+    private Func<Task>? _removal;
     private int _hits;
     private int _scannedBytes;
 
@@ -43,12 +44,16 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     public void AddCut(ReadOnlySpan<byte> key) => _cut = key.ToArray();
 
+    public void AddRemoval(ColumnFamily family, KeyRange range, int mostListed) =>
+        _removal = () => rows.PrepareRemovalAsync(family, range, mostListed);
+
     public Task? Start()
     {
         access.CountFetch(_hits, _keys?.Count ?? 0);
-        if (_keys is null && _scans is null && _cut is null) return null;
+        if (_keys is null && _scans is null && _cut is null && _removal is null) return null;
 
         List<Task> work = _cut is null ? [] : [rows.PrepareCutAsync(_cut)];
+        if (_removal is not null) work.Add(_removal());
         foreach ((ColumnFamily, byte[])[] keys in _keys?.Chunk(KeysPerWorker) ?? [])
             work.Add(RunAsync(() => Read(keys)));
         if (_scans is { } scans) work.Add(RunAsync(() => scans.ForEach(scan => scan())));

@@ -17,11 +17,15 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
     private readonly ByteBuffer _key = new();
     private readonly ByteBuffer _value = new();
+    private readonly List<(byte[] Start, byte[] End)> _gaps = [];
 
     public required RowTotals[] Totals { get; init; }
 
     /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
     public required bool HasShrunk { get; init; }
+
+    /// <inheritdoc cref="IRowsOnDisk.RemovedBytes"/>
+    public long RemovedBytes { get; init; }
 
     public SpaceLease Lease => target.Lease!;
 
@@ -50,6 +54,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
         Result = await access.Engine.RunAsync(() => Finish(caches: !areNew), isUrgent: false);
         if (HasShrunk) access.Engine.Reclaim(EngineFormat.SpaceStart(Space), EngineFormat.SpaceEnd(Space));
+        else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
     }
 
     public void Dispose()
@@ -123,18 +128,24 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             batch.Put(EngineFormat.DeadlineKey(_key, Space, family, header.DeadlineMilliseconds, key), []);
     }
 
-    /// <summary>Deletes the rows that a split gave away. A merge may have brought some back as changes.</summary>
+    /// <summary>Deletes the rows that were split off or removed. Some may have come back as changes.</summary>
     private void DeleteOutsideClip(IEngineBatch batch, ColumnFamily family, SavedRows saved)
     {
         // Every range deletion slows the engine's cursors until it is compacted, so leave out those without effect.
         DeleteIfAny(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, saved.Clip.Start));
         if (saved.Clip.End is { } end)
             DeleteIfAny(EngineFormat.RowKey(Space, family, end), EngineFormat.RowsEnd(Space, family));
+        foreach (KeyRange gap in saved.Clip.GapsOf(family).All)
+        {
+            _gaps.Add((EngineFormat.RowKey(Space, family, gap.Start.Span),
+                gap.End.IsEmpty ? EngineFormat.RowsEnd(Space, family) : EngineFormat.RowKey(Space, family, gap.End.Span)));
+            DeleteIfAny(_gaps[^1].Start, _gaps[^1].End);
+        }
 
         using IEngineCursor? deadlines = saved.SeekDeadline(family, saved.Earliest[(int)family]);
         for (bool found = deadlines is not null; found; found = deadlines!.MoveNext())
         {
-            if (!saved.Clip.Contains(EngineFormat.ReadDeadlineKey(deadlines!.Key.Span, out _)))
+            if (!saved.Clip.Contains(family, EngineFormat.ReadDeadlineKey(deadlines!.Key.Span, out _)))
                 batch.Delete(deadlines.Key.Span);
         }
 
@@ -148,7 +159,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
     private long FindOldDeadline(ColumnFamily family, byte[] key)
     {
-        if (!old!.Clip.Contains(key)) return 0;
+        if (!old!.Clip.Contains(family, key)) return 0;
         _value.Clear();
         if (!access.Cache.TryGet(old.CacheOwner + (int)family, key, _value)) old.Get(family, key, _value);
         if (_value.Length == 0) return 0;

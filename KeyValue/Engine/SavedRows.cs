@@ -23,7 +23,8 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
         byte[] end = Clip.End is null
             ? EngineFormat.RowsEnd(space, family)
             : EngineFormat.RowKey(space, family, Clip.End);
-        return new RowCursor(Source.Cursor(EngineFormat.RowKey(space, family, Clip.Start), end), space, family, end);
+        var rows = new RowCursor(Source.Cursor(EngineFormat.RowKey(space, family, Clip.Start), end), space, family, end);
+        return Clip.GapsOf(family) is { IsEmpty: false } gaps ? new GapCursor(rows, gaps) : rows;
     }
 
     /// <summary>

@@ -15,11 +15,16 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Versions of rows, deadlines, transactions.</summary>
     public const int Versions = 1;
 
+    /// <summary>Range deletes, counts, and scans without values.</summary>
+    public const int Ranges = 2;
+
     /// <summary>The level before any entry has raised it.</summary>
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
     /// <summary>The highest level that this program supports.</summary>
-    public static readonly FeatureLevel Highest = new(Versions, "0.2.0");
+    public static readonly FeatureLevel Highest = new(Ranges, "0.3.0");
+
+    private static readonly FeatureLevel[] s_known = [First, new(Versions, "0.2.0"), Highest];
 
     /// <summary>
     /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise
@@ -30,8 +35,12 @@ internal sealed record FeatureLevel(int Number, string Program)
         : $"needs version {Program} of this program or later; this is {Highest.Program}. "
             + "Start the newer version on this node.";
 
+    /// <param name="number">At most that of <see cref="Highest"/>.</param>
+    public static FeatureLevel Of(int number) => s_known[number];
+
     /// <summary>The error text for a feature that needs a higher level than the cluster has reached.</summary>
-    public static string Refusal(string what) => $"{what} needs all nodes to run version {Highest.Program} or later";
+    public static string Refusal(string what, int level = Versions) =>
+        $"{what} needs all nodes to run version {Of(level).Program} or later";
 
     /// <summary>The payload of an <see cref="Core.EntryKind.Level"/> entry; also part of snapshots.</summary>
     public byte[] Encode()

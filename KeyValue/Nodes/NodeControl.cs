@@ -272,8 +272,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         }
     }
 
-    public int KnownLevel =>
-        _host.Ranges.Level <= 0 && _options.HasOlderHosts?.Invoke() == true ? 0 : _options.KnownLevel;
+    public int KnownLevel => _options.LevelToReport(_host.Ranges.Level);
 
     public void LearnLevel(int level) => _host.LearnLevel(level);
 

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -115,10 +116,17 @@ public sealed record StoreNodeOptions
     internal int KnownLevel { get; init; } = FeatureLevel.Highest.Number;
 
     /// <summary>
-    /// Tells whether a running process of version 0.1.0 could take over this node's storage. While that is the case,
-    /// the cluster does not start using newer commands. Null if there can be no such process.
+    /// Tells whether a process of any earlier version may take over this node's storage. While that is the case, the
+    /// cluster does not start using newer commands. Null if there can be no such process.
     /// </summary>
     public Func<bool>? HasOlderHosts { get; init; }
+
+    /// <summary>
+    /// Returns the highest feature level that the cluster may rise to: 0 for the formats of version 0.1.0, 1 for those
+    /// of 0.2.0. Null if there is no such limit.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<int>? LevelLimit { get; init; }
 
     /// <summary>
     /// Returns how many nodes keep their data on this node's disk. Each of them needs its own reserve of free space.
@@ -176,5 +184,13 @@ public sealed record StoreNodeOptions
         if (Controller is { } controller) problems.AddRange(controller.Validate());
         problems.AddRange(Limits.Validate());
         return problems;
+    }
+
+    /// <summary>The level that the node tells the controller it knows. No limit takes back a level in use.</summary>
+    internal int LevelToReport(int clusterLevel)
+    {
+        if (clusterLevel >= KnownLevel) return KnownLevel;
+        int limit = HasOlderHosts?.Invoke() == true ? 0 : LevelLimit?.Invoke() ?? KnownLevel;
+        return Math.Min(KnownLevel, Math.Max(clusterLevel, limit));
     }
 }

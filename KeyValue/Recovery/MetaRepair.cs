@@ -98,7 +98,7 @@ internal sealed class MetaRepair
     {
         _rows.Add(MetaRows.PutNextGroup(_remains.UnusedGroup));
         _rows.Add(MetaRows.PutNextMerge(_remains.Counter));
-        _rows.Add(MetaRows.PutLevel(FeatureLevel.Highest.Number));
+        _rows.Add(MetaRows.PutLevel(Math.Max(Meta.Level, FeatureLevel.Versions)));
         foreach (FormationNode node in _remains.Surveys.Select(survey => survey.Node))
         {
             if (Meta.Nodes.GetValueOrDefault(node.Name)?.Store != node.Store)

@@ -84,6 +84,7 @@ internal sealed class ChangeKeeper
             _sinceWatchEntry += _entry.All.Count;
             if (_sinceWatchEntry > MostUnasked) (_ring, _isWatched) = (null, false);
         }
+        if (_entry.Unlisted is { } deleted) _ring?.NoteUnknown(deleted.Start, deleted.End, deleted.Version);
         // A watcher of the cluster that was backed up may know keys that the backup lacks. Its version is below the
         // restore's base version, so forgetting the changes up to here makes it start again.
         if (_entry.BeginsRestore && _ring is not null)
@@ -92,7 +93,7 @@ internal sealed class ChangeKeeper
         {
             // After the merge, the source group's watchers ask this group.
             _ring ??= new ChangeRing(taken.OwnVersion);
-            _ring.TakeOver(taken.Start, taken.End, taken.Version);
+            _ring.NoteUnknown(taken.Start, taken.End, taken.Version);
             _sinceWatchEntry = 0;
         }
         if (entry.Payload.Length != WatchEntry.Length || !entry.Payload.Span.SequenceEqual(WatchEntry)) return;

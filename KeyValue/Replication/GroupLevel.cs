@@ -22,7 +22,7 @@ internal sealed class GroupLevel(Replica replica)
         if (Number >= level || replica.Core.Role != Role.Leader || replica.AwaitsBase || replica.State.IsFrozen) return;
         if (replica.Now - _levelProposedAt < LevelPatience) return;
         _levelProposedAt = replica.Now;
-        replica.Core.ProposeLevel(FeatureLevel.Highest.Encode(), replica.Now);
+        replica.Core.ProposeLevel(FeatureLevel.Of(level).Encode(), replica.Now);
     }
 
     /// <summary>

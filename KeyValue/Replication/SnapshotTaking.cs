@@ -183,11 +183,14 @@ internal sealed class SnapshotTaking
             || (_replica.Host.HasLongLogs && growth >= ShareToCover && _replica.Core.LogBytes > ShareToCover);
     }
 
-    /// <summary>Whether most of the data was deleted. The log and the last snapshot still hold it.</summary>
+    /// <summary>
+    /// Whether most of the data was deleted, or a large range of rows on disk. The log and the last snapshot still hold
+    /// it.
+    /// </summary>
     private bool HasShrunk()
     {
-        long bytes = _replica.State.SnapshotBytes;
-        return _peakStateBytes - bytes >= Math.Max(2 * bytes, _replica.Options.SnapshotLogBytes / 8);
+        long bytes = _replica.State.SnapshotBytes, least = _replica.Options.SnapshotLogBytes / 8;
+        return _peakStateBytes - bytes >= Math.Max(2 * bytes, least) || _replica.State.Rows.OnDisk?.RemovedBytes > least;
     }
 
     private async Task TakeAsync(ICheckpoint checkpoint, Task? logWait, EntryId last, long logBytes, long stateBytes)

@@ -27,8 +27,8 @@ public sealed class RangeMap
     public IReadOnlyList<GroupDescriptor> Groups => _groups;
 
     /// <summary>
-    /// The cluster's feature level: 0 if some node still runs version 0.1.0, 1 if all know versions and transactions.
-    /// It is -1 while unknown. It never falls.
+    /// The cluster's feature level: 0 if some node still runs version 0.1.0, 1 if all know versions and transactions,
+    /// 2 if all know range deletes too. It is -1 while unknown. It never falls.
     /// </summary>
     public int Level { get; init; } = -1;
 

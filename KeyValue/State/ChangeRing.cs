@@ -10,6 +10,8 @@ internal sealed class ChangeRing
     /// <summary>The bytes that a change takes in addition to its key and value.</summary>
     private const int OverheadBytes = 80;
 
+    private const int MostReaches = 64;
+
     // Sorted by version, then by key. A key occurs at most once per version.
     private readonly List<RowChange> _changes = [];
     private readonly List<RowChange> _command = [];
@@ -48,9 +50,11 @@ internal sealed class ChangeRing
         while (_bytes > mostBytes) ForgetOldest();
     }
 
-    /// <summary>Notes that a range was taken over from another group.</summary>
-    /// <param name="version">The version of that group's last write.</param>
-    public void TakeOver(byte[] start, byte[] end, long version)
+    /// <summary>
+    /// Notes that the ring lacks the changes of a range up to a version: the range was taken over from another group,
+    /// or too many of its rows were deleted at once.
+    /// </summary>
+    public void NoteUnknown(byte[] start, byte[] end, long version)
     {
         var reaches = new List<Reach>();
         foreach (Reach reach in _reaches)
@@ -62,6 +66,7 @@ internal sealed class ChangeRing
         }
         reaches.Add(new Reach(start, end, version));
         _reaches = reaches;
+        if (reaches.Count > MostReaches) JoinOldReaches();
     }
 
     /// <summary>Whether the ring has all changes of a range after the given version.</summary>
@@ -106,6 +111,20 @@ internal sealed class ChangeRing
         for (int i = FirstAfter(after); i < _changes.Count; i++)
             if (ranges.Contains(_changes[i].Key.Span)) return true;
         return false;
+    }
+
+    /// <summary>Joins the neighbouring ranges that reach back furthest, so that few watchers must start again.</summary>
+    private void JoinOldReaches()
+    {
+        _reaches.Sort(static (one, other) => Compare(one.Start, other.Start));
+        while (_reaches.Count > MostReaches)
+        {
+            int at = Enumerable.Range(0, _reaches.Count - 1).MinBy(JoinedVersion);
+            _reaches[at] = _reaches[at] with { End = _reaches[at + 1].End, Version = JoinedVersion(at) };
+            _reaches.RemoveAt(at + 1);
+        }
+
+        long JoinedVersion(int first) => Math.Max(_reaches[first].Version, _reaches[first + 1].Version);
     }
 
     private int FirstAfter(long version)

@@ -39,13 +39,16 @@ internal sealed class RowChanges
     /// <summary>Whether a restore began with this entry. Earlier versions may stem from another cluster.</summary>
     public bool BeginsRestore { get; set; }
 
+    /// <summary>A range whose rows were removed without being listed, and the version of that change.</summary>
+    public (byte[] Start, byte[] End, long Version)? Unlisted { get; set; }
+
     /// <param name="payload">
     /// The entry's payload. Most keys and values of the changes point into it instead of being copied.
     /// </param>
     public void Begin(ReadOnlyMemory<byte> payload)
     {
         _changes.Clear();
-        (AreRestored, BeginsRestore) = (false, false);
+        (AreRestored, BeginsRestore, Unlisted) = (false, false, null);
         _payload = payload;
     }
 

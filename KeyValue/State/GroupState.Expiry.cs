@@ -44,9 +44,8 @@ public sealed partial class GroupState
     /// </summary>
     private bool WouldServeOverdue(in ReadBatchReader read)
     {
+        if (!MayBeOverdue(read.Family) || Faults.Has(FaultPoint.OverdueRowServed)) return false;
         long timeMilliseconds = _time.PresentMilliseconds - LatestMilliseconds;
-        if (Rows.EarliestDeadline(read.Family) > timeMilliseconds || Faults.Has(FaultPoint.OverdueRowServed))
-            return false;
         if (!read.IsScan) return IsDue(read.Family, read.Key, timeMilliseconds);
         using IRowCursor cursor = Rows.Cursor(read.Family);
         int rows = read.Limit == 0 ? int.MaxValue : read.Limit;
@@ -60,6 +59,9 @@ public sealed partial class GroupState
         }
         return false;
     }
+
+    private bool MayBeOverdue(ColumnFamily family) =>
+        Rows.EarliestDeadline(family) <= _time.PresentMilliseconds - LatestMilliseconds;
 
     private bool IsDue(ColumnFamily family, ReadOnlySpan<byte> key, long timeMilliseconds) =>
         Rows.EarliestDeadline(family) <= timeMilliseconds

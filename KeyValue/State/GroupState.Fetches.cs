@@ -16,12 +16,16 @@ public sealed partial class GroupState
         {
             if (entries[i].Kind != EntryKind.Command) continue;
             var commands = new CommandBatchReader(entries[i].Payload.Span);
+            int ranges = 0;
             while (commands.MoveNext())
             {
                 // What these need depends on the state just before them, so they are fetched when they come first.
-                if (Operation.KindOf(commands.Operation) is OperationKind.Split or OperationKind.Expire)
+                OperationKind? kind = Operation.KindOf(commands.Operation);
+                if (kind is OperationKind.Split or OperationKind.Expire or OperationKind.DeleteRange)
                     count = Math.Max(i, 1);
-                if (i < count) AddRowsOf(commands.Operation, fetch);
+                if (i >= count) break;
+                if (kind != OperationKind.DeleteRange) AddRowsOf(commands.Operation, fetch);
+                else if (++ranges == 1) FetchRange(in commands, fetch);
             }
         }
         return fetch.Start();
@@ -34,6 +38,7 @@ public sealed partial class GroupState
         var reads = new ReadBatchReader(readBatch);
         while (reads.MoveNext())
         {
+            if (IsAnsweredByTotals(in reads) && Transactions.Locks.Count == 0 && !MayBeOverdue(reads.Family)) continue;
             if (reads.IsScan)
                 fetch.AddScan(reads.Family, reads.Start, reads.End, reads.IsReverse,
                     reads.Limit == 0 ? int.MaxValue : reads.Limit, PageBytesOf(in reads));

@@ -28,7 +28,8 @@ public sealed partial class GroupState
             answers.Add(AnswerStatus.Malformed);
             return;
         }
-        int answersStart = answers.Length;
+        // Rows that are read and not sent count towards the limit too.
+        long answersEnd = (long)answers.Length + Limits.MaxBatchBytes;
         KeyLocks? locks = isStale || Faults.Has(FaultPoint.ReadPassesLock) ? null : Transactions.Locks;
         var reads = new ReadBatchReader(readBatch);
         ReadBatchReader ahead = reads;
@@ -38,9 +39,9 @@ public sealed partial class GroupState
             if (hints && i % RowHints.Most == 0) HintNext(readBatch, ref ahead);
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
-            else if (answers.Length - answersStart > Limits.MaxBatchBytes) answers.Add(AnswerStatus.Busy);
+            else if (answers.Length > answersEnd) answers.Add(AnswerStatus.Busy);
             else if (!isStale && WouldServeOverdue(in reads)) answers.AddLocked(_encodedDescriptor);
-            else if (reads.IsScan) Scan(in reads, locks?.FirstWritten(in reads), answers);
+            else if (reads.IsScan) answersEnd -= Scan(in reads, locks?.FirstWritten(in reads), answers);
             else if (!Descriptor.Contains(reads.Key)) answers.AddWrongRange(_encodedDescriptor);
             else if (locks?.Blocks(reads.Family, reads.Key, isWrite: false) == true)
                 answers.AddLocked(_encodedDescriptor);
@@ -76,8 +77,14 @@ public sealed partial class GroupState
     /// <param name="locked">
     /// A locked key at which the page must stop. If no row comes before it, the scan has to wait.
     /// </param>
-    private void Scan(in ReadBatchReader scan, byte[]? locked, AnswerBatchWriter answers)
+    /// <returns>The bytes that were read for an answer without values; else 0.</returns>
+    private long Scan(in ReadBatchReader scan, byte[]? locked, AnswerBatchWriter answers)
     {
+        if (IsAnsweredByTotals(in scan) && locked is null && !MayBeOverdue(scan.Family))
+        {
+            answers.AddCounted(Rows.CountOf(scan.Family), next: []);
+            return 0;
+        }
         using IRowCursor cursor = Rows.Cursor(scan.Family);
         bool found = cursor.Seek(in scan);
         bool mustWait = locked is not null && (!found || cursor.HasReached(in scan, locked));
@@ -85,8 +92,9 @@ public sealed partial class GroupState
         {
             if (Descriptor.ContainsRange(scan.Start, scan.End)) answers.AddLocked(_encodedDescriptor);
             else answers.AddWrongRange(_encodedDescriptor);
-            return;
+            return 0;
         }
+        if (scan.IsCount || scan.IsKeysOnly) return ScanKeys(in scan, cursor, found, locked, answers);
         int maxRows = scan.Limit == 0 ? int.MaxValue : scan.Limit;
         int maxBytes = PageBytesOf(in scan);
         answers.BeginPage();
@@ -94,6 +102,7 @@ public sealed partial class GroupState
             && answers.TryAddRow(cursor.Key.Span, cursor.Value.Span, maxBytes))
             found = cursor.Move(in scan);
         answers.EndPage(more: found || locked is not null);
+        return 0;
     }
 
     private int PageBytesOf(in ReadBatchReader scan) =>

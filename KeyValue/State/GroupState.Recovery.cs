@@ -37,7 +37,8 @@ public sealed partial class GroupState
         Transactions.RaiseAbortCounter((long)last.Term.Value);
         _sessions.SkipNumbers(SkippedSessions);
         Merges = group.Group == Descriptor.Group ? Merges with { Frozen = null, Incoming = null } : MergeState.None;
-        Raise(FeatureLevel.Highest, (ulong)lastVersion);
+        // Any higher level must come from the cluster, some of whose nodes may not know it.
+        Raise(FeatureLevel.Of(FeatureLevel.Versions), (ulong)lastVersion);
         Change(group);
         LastApplied = last;
     }

@@ -21,6 +21,8 @@ public sealed partial class GroupState
                 return Load(in operation);
             case OperationKind.RaiseVersions:
                 return RaiseVersions(in operation);
+            case OperationKind.DeleteRange:
+                return DeleteRange(in operation);
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }

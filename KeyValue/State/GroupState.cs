@@ -182,6 +182,7 @@ public sealed partial class GroupState : IDisposable
         var commands = new CommandBatchReader(payload);
         CommandBatchReader ahead = commands;
         bool hints = commands.Count > 1 && Rows.TakesHints;
+        int ranges = 0;
         for (int i = 0; commands.MoveNext(); i++)
         {
             if (hints && i % RowHints.Most == 0) HintNext(payload, ref ahead);
@@ -195,6 +196,9 @@ public sealed partial class GroupState : IDisposable
             if (IsFrozen) AnswerFrozen(in commands, answers, answersStart);
             else if (alone == OperationKind.Split) return new EntryEffects(1, ApplySplit(commands.Operation, answers));
             else if (commands.Session.IsNone) ApplyUnsessioned(commands.Operation, answers);
+            // An entry deletes one range at most, which bounds its work. The client sends the others again.
+            else if (Operation.KindOf(commands.Operation) == OperationKind.DeleteRange && ++ranges > 1)
+                answers?.Add(AnswerStatus.Busy);
             else Answer(ApplyInSession(in commands), answers, answersStart);
         }
         return new EntryEffects(framing.Count);
@@ -219,6 +223,7 @@ public sealed partial class GroupState : IDisposable
         else if (outcome.Status == AnswerStatus.Committed) answers.AddCommitted(outcome.Version);
         else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version);
         else if (outcome.Status == AnswerStatus.Aborted) answers.AddAborted(outcome.Version.Version);
+        else if (outcome.Status == AnswerStatus.Counted) answers.AddCounted(outcome.Version.Version, next: []);
         else if (outcome.Status != AnswerStatus.Mismatch) answers.Add(outcome.Status);
         // A Mismatch answer includes the key's current value. If the reply is already full, answer Busy so that the
         // client retries. The retry gets the answer that the session recorded or, if there is none, is evaluated again.

@@ -208,13 +208,16 @@ public sealed partial class GroupStateDecoder
         uint detail = 0;
         if (_format.HasVersions) _ = reader.TryUInt64(out version) & reader.TryUInt32(out detail);
         var outcome = new Outcome((AnswerStatus)status, Version: new FoundVersion((long)version, detail));
-        bool isKnown = _format.HasVersions || outcome.Status is not (AnswerStatus.Committed or AnswerStatus.Conflict);
+        bool isKnown = outcome.Status == AnswerStatus.Counted
+            ? _state!.State.Level.Number >= FeatureLevel.Ranges && version <= long.MaxValue
+            : version <= _state!.LastVersion
+                && (_format.HasVersions || outcome.Status is not (AnswerStatus.Committed or AnswerStatus.Conflict));
         bool valid =
             isKnown && outcome.IsRecorded && offset > _lastKept && offset < (uint)_limits.SessionWindow && hasValue <= 1
             && (hasValue == 0 ? length == 0 : outcome.Status == AnswerStatus.Mismatch)
             && length <= (uint)_limits.MaxValueBytes
             && _session!.KeptBytes + length <= _limits.SessionAnswerBytes
-            && offset <= ulong.MaxValue - _session.First && version <= _state!.LastVersion && detail <= int.MaxValue;
+            && offset <= ulong.MaxValue - _session.First && detail <= int.MaxValue;
         if (!valid) throw Malformed($"session {_lastSession} has an invalid recorded answer");
         if (!reader.TryBytes(length, out ReadOnlySpan<byte> value)) return false;
         if (hasValue == 1) outcome = outcome with { Value = value.ToArray() };

@@ -56,6 +56,22 @@ internal sealed class KeyLocks
         return cursor.Seek(in scan) ? cursor.Key.ToArray() : null;
     }
 
+    /// <summary>
+    /// The lowest key in a range that is locked in any way, or was during this entry; null if there is none.
+    /// </summary>
+    public ReadOnlyMemory<byte>? FirstLocked(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        ReadOnlyMemory<byte>? first = null;
+        if (Count == 0) return first;
+        foreach (ReadOnlyMemory<byte> key in _families![(int)family].Keys)
+        {
+            if (key.Span.SequenceCompareTo(start) < 0 || (!end.IsEmpty && key.Span.SequenceCompareTo(end) >= 0)) continue;
+            first = key;
+            end = key.Span;
+        }
+        return first;
+    }
+
     public void Take(TransactionContent part) => Change(part, +1);
 
     public void Release(TransactionContent part) => Change(part, -1);

@@ -571,4 +571,19 @@ internal enum FaultPoint
     /// Checkpoints wait while a snapshot arrives at their node. Breaks: an installation holds up no other replica.
     /// </summary>
     InstallationHoldsCheckpoints,
+
+    /// <summary>A range delete ignores locks. Breaks: a range delete waits for every lock in its range.</summary>
+    RangeDeletePassesLock,
+
+    /// <summary>
+    /// A range that is deleted while a checkpoint writes is visible again after it. Breaks: the rows of a deleted range
+    /// never return.
+    /// </summary>
+    RangeReturnsAfterCheckpoint,
+
+    /// <summary>
+    /// Watchers are not told of a large range delete. Breaks: a watcher of a deleted range gets each key or starts
+    /// again.
+    /// </summary>
+    RangeDeleteHiddenFromWatchers,
 }

@@ -172,6 +172,8 @@ internal sealed class SeedNode : IAsyncDisposable
         Contacts = () => _links.Members.Select(seed => new NodeName(seed.Node)),
         Signs = SignsOf,
         Groups = 1,
+        // The table needs nothing newer, and so a silo of version 0.2.0 can always read it.
+        LevelLimit = static () => 1,
         ReplicationFactor = _settings.Replicas,
         Controller = new ControllerOptions
         {

@@ -19,7 +19,8 @@ internal static class CallRules
             return method is nameof(IKvGrain.Put) or nameof(IKvGrain.Get) or nameof(IKvGrain.Delete)
                 or nameof(IKvGrain.Append) or nameof(IKvGrain.CompareAndSet) or nameof(IKvGrain.Batch)
                 or nameof(IKvGrain.Scan) or nameof(IKvGrain.Read) or nameof(IKvGrain.ReadMany)
-                or nameof(IKvGrain.Commit) or nameof(IKvGrain.GetChanges);
+                or nameof(IKvGrain.Commit) or nameof(IKvGrain.GetChanges)
+                or nameof(IKvGrain.DeleteRange) or nameof(IKvGrain.Count);
         if (contract == typeof(IRouterGrain))
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);

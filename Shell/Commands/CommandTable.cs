@@ -8,7 +8,7 @@ internal static class CommandTable
     public static readonly IReadOnlyList<ShellCommand> All =
     [
         new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(),
-        new CompareAndSetCommand(), new ScanCommand(), new BatchCommand(), new TransactionCommand(),
+        new CompareAndSetCommand(), new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(),
         new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(),
         new BackupCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
         new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),

@@ -6,17 +6,34 @@ internal sealed class DeleteCommand : ShellCommand
 {
     public override string Name => "del";
 
-    public override string Usage => "del K [--if-version N] [--cf CF]";
+    public override string Usage => "del K [--if-version N]|--prefix P|--range START END [--cf CF]";
 
     public override string Summary => "Removes a key: OK, also if there was none, or MISMATCH and the version if it is not N.";
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.IfVersion];
+    public override string Details => """
+        --prefix removes the keys that begin with P, and --range those from START to before END; "" is unbounded.
+        Both print (N rows deleted). Each group's keys go at their own moment.
+        Keys that begin with ~orleans/ stay, unless the whole range lies among them.
+        """;
+
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [OptionSpec.Family, OptionSpec.IfVersion, OptionSpec.Prefix, new("range", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
+
+    // Two words alone are never a range, because people type them to delete two keys.
+    public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) =>
+        arguments.Has("range") ? (2, 2) : arguments.Has("prefix") ? (0, 0) : ArgumentCount;
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
+        if (arguments.Count != 1)
+        {
+            long count = await context.Store.DeleteRangeAsync(RangeOf(arguments), arguments.Family, cancellationToken);
+            context.Output.Line($"({count} rows deleted)");
+            return;
+        }
         ReadOnlyMemory<byte> key = arguments[0].Bytes;
         ColumnFamily family = arguments.Family;
         if (arguments.IfVersion is not { } version)
@@ -27,5 +44,16 @@ internal sealed class DeleteCommand : ShellCommand
         }
         StoreTransaction delete = context.Store.Transaction().RequireVersion(key, version, family).Delete(key, family);
         await context.CommitAsync(delete, conflict => $"version={conflict.Version}", cancellationToken);
+    }
+
+    private KeyRange RangeOf(CommandArguments arguments)
+    {
+        if (arguments.Has("if-version"))
+            throw new ShellException("BadOption", "--if-version is for one key; leave it out, or name a key");
+        KeyRange range = arguments.Range(this)!.Value;
+        // A script's unset variable must not empty the store.
+        if (arguments.Has("prefix") && range.Start.IsEmpty)
+            throw new ShellException("BadOption", "--prefix is empty; to delete all keys, use --range \"\" \"\"");
+        return range;
     }
 }

@@ -7,20 +7,21 @@ internal sealed class ScanCommand : ShellCommand
     public override string Name => "scan";
 
     public override string Usage =>
-        "scan START END|--prefix P [--limit N] [--reverse] [--cf CF] [--consistency linearizable|lease|stale]";
+        "scan START END|--prefix P [--limit N] [--reverse] [--keys-only] [--cf CF] "
+        + "[--consistency linearizable|lease|stale]";
 
     public override string Summary => "Prints the keys from START to before END, or those that begin with P, then (N rows).";
 
     public override string Details => """
         START is inclusive and END exclusive, also with --reverse, which only turns the order round; "" is unbounded.
-        Each line is the key, a tab, and the value.
+        Each line is the key, a tab, and the value; with --keys-only, just the key.
         Crosses groups in order; each group's part is linearizable at its own moment.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
         OptionSpec.Family, OptionSpec.Consistency, OptionSpec.Prefix, new("limit", TakesValue: true),
-        new("reverse", TakesValue: false),
+        new("reverse", TakesValue: false), new("keys-only", TakesValue: false),
     ];
 
     public override (int Min, int Max) ArgumentCount => (0, 2);
@@ -29,7 +30,10 @@ internal sealed class ScanCommand : ShellCommand
         CancellationToken cancellationToken)
     {
         int limit = (int)arguments.Integer("limit", min: 1, max: int.MaxValue, absent: 0);
-        var options = new ScanOptions(arguments.Family, arguments.Consistency, limit, arguments.Has("reverse"));
+        var options = new ScanOptions(arguments.Family, arguments.Consistency, limit, arguments.Has("reverse"))
+        {
+            KeysOnly = arguments.Has("keys-only"),
+        };
         (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = arguments.Range(this)
             ?? throw new ShellException("BadArgument", $"needs START and END, or --prefix; usage: {Usage}");
         long rows = 0;
@@ -38,7 +42,8 @@ internal sealed class ScanCommand : ShellCommand
         {
             await foreach (KeyValueEntry entry in context.Store.ScanAsync(start, end, options, cancellationToken))
             {
-                context.Output.Row(entry.Key.Span, entry.Value.Span);
+                if (options.KeysOnly) context.Output.Key(entry.Key.Span);
+                else context.Output.Row(entry.Key.Span, entry.Value.Span);
                 rows++;
                 await context.Output.FlushIfFullAsync();
             }

@@ -36,6 +36,13 @@ internal abstract class ShellOutput
     /// <summary>Prints a value in a form that the shell accepts as input.</summary>
     public void Value(ReadOnlySpan<byte> value) => EmitLine(OutputStyle.Normal, EscapeValue(value));
 
+    public void Key(ReadOnlySpan<byte> key)
+    {
+        _escaped.ResetWrittenCount();
+        ByteText.Append(_escaped, key);
+        EmitLine(OutputStyle.Key, _escaped.WrittenSpan);
+    }
+
     public void Row(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         _escaped.ResetWrittenCount();

@@ -47,6 +47,10 @@ public sealed class OldDataTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_range_delete_can_be_the_first_call_after_an_upgrade() =>
+        Assert.Equal(40, await (await _temporary.StartAsync()).Client.DeleteRangeAsync(KeyRange.Prefix("a")));
+
+    [Fact]
     public async Task A_write_that_the_first_release_applied_is_not_applied_again()
     {
         EmbeddedCluster cluster = await _temporary.StartAsync();

@@ -30,6 +30,22 @@ public sealed class KvGrainTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Ranges_are_counted_scanned_without_values_and_deleted()
+    {
+        await Kv.Batch([.. new[] { "A", "k1", "k2", "z" }.Select(key => new KvWrite(Bytes(key), Bytes("1")))]);
+        Assert.Equal((4, 2), (await Kv.Count(new KvRange([], [])), await Kv.Count(KvRange.Prefix(Bytes("k")))));
+        KvPage page = await Kv.Scan(new KvScan([], [], PageRows: 3) { KeysOnly = true });
+        Assert.Equal(["A=", "k1=", "k2=", "z="],
+            page.Rows.Concat((await Kv.Scan(page.Next!)).Rows).Select(row => $"{Text(row.Key)}={Text(row.Value)}"));
+
+        foreach (KvRange? range in new[] { null, new KvRange(Bytes("k"), null!) })
+            Assert.Equal("BadArgument", (await Assert.ThrowsAsync<KvGrainException>(() => Kv.DeleteRange(range!))).Code);
+        Assert.Equal(0, await Kv.DeleteRange(new KvRange([], []), KvFamily.Lock));
+        Assert.Equal(3, await Kv.DeleteRange(new KvRange([], Bytes("z"))));
+        Assert.Equal("z", Text(Assert.Single((await Kv.Scan(new KvScan([], []))).Rows).Key));
+    }
+
+    [Fact]
     public async Task Compare_and_set_returns_the_value_that_it_found()
     {
         Assert.True((await Kv.CompareAndSet(Bytes("c"), null, Bytes("1"))).Applied);

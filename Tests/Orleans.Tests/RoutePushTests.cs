@@ -22,7 +22,8 @@ public sealed class RoutePushTests(RaftTestCluster cluster) : IClassFixture<Raft
     {
         IRouterGrain router = cluster.GrainsOf(RaftTestCluster.Names[0]).GetGrain<IRouterGrain>(0);
         // A rise of the feature level also changes the routes, so wait for it first.
-        await RaftTestCluster.WaitAsync("all nodes know versions", async () => (await router.GetRoutes()).Level == 1);
+        await RaftTestCluster.WaitAsync("the feature level has risen",
+            async () => (await router.GetRoutes()).Level == FeatureLevel.Highest.Number);
         RoutesMessage known = await router.GetRoutes();
         // The call returns at once, because the given version differs from the router's current version.
         Assert.Equal(known.Version, (await router.WaitForRoutes(Guid.NewGuid()))!.Version);

@@ -13,6 +13,19 @@ public abstract partial class ShellContract
         "OK", "v", "OK", "vw", "OK", "x", "OK", "(nil)", "OK", "OK", "");
 
     [Fact]
+    public Task Ranges_are_counted_listed_and_deleted_across_groups() => ExpectAsync(
+        ["batch put A 1 put k1 1 put k2 2 put k3 3 put z 1", "put k1 x --cf lock", "count", "count --prefix k", "count A k2",
+            "count k2 A", "count --cf lock", "scan k '' --keys-only --reverse --limit 2", "del --prefix k1", "del --prefix q",
+            "del --range A k3", "del --range z A", "scan '' ''", "del --range '' ''", "count", "del --prefix k --cf lock"],
+        "OK", "OK", "5", "3", "2", "0", "1", "z", "k3", "(2 rows)", "(1 rows deleted)", "(0 rows deleted)",
+        "(2 rows deleted)", "(0 rows deleted)", "k3\t3", "z\t1", "(2 rows)", "(2 rows deleted)", "0", "(1 rows deleted)");
+
+    [Fact]
+    public Task A_range_delete_spares_reserved_keys_unless_it_names_them() => ExpectAsync(
+        ["batch put ~a 1 put ~orleans/test/a 1 put ~z 1", "del --prefix ~", "count --prefix ~", "del --prefix ~orleans/test/"],
+        "OK", "(2 rows deleted)", "1", "(1 rows deleted)");
+
+    [Fact]
     public Task Column_families_are_separate() => ExpectAsync(
         ["put k a", "put k b --cf lock", "append --cf write k c", "get k", "get k --cf default", "get --cf lock k",
             "get k --cf=write", "del k --cf lock", "get k --cf lock", "scan '' '' --cf write"],

@@ -19,6 +19,14 @@ public abstract partial class ShellContract : ShellTests
     [InlineData("scan a", "BadArgument")]
     [InlineData("scan", "BadArgument")]
     [InlineData("scan a b --prefix c", "BadArgument")]
+    [InlineData("del", "BadArgument")]
+    [InlineData("del a z", "BadArgument")]
+    [InlineData("del a --prefix b", "BadArgument")]
+    [InlineData("del --range a", "BadArgument")]
+    [InlineData("del --range a b --prefix c", "BadArgument")]
+    [InlineData("del --prefix ''", "BadOption")]
+    [InlineData("del --prefix a --if-version 1", "BadOption")]
+    [InlineData("count a", "BadArgument")]
     [InlineData("status now", "BadArgument")]
     [InlineData("exit now", "BadArgument")]
     [InlineData("help fly", "UnknownCommand")]
@@ -161,8 +169,8 @@ public abstract partial class ShellContract : ShellTests
     public async Task Help_names_every_command()
     {
         (string output, int exitCode) = await RunAsync("help");
-        string[] names = ["put", "append", "del", "get", "stat", "cas", "scan", "batch", "txn", "watch", "import", "export", "status",
-            "groups", "split", "merge", "move", "transfer", "nodes", "node", "balance", "kill",
+        string[] names = ["put", "append", "del", "get", "stat", "cas", "scan", "count", "batch", "txn", "watch", "import", "export",
+            "status", "groups", "split", "merge", "move", "transfer", "nodes", "node", "balance", "kill",
             "start", "isolate", "heal", "bench", "help", "exit"];
         Assert.All(names, name => Assert.Contains($"\n{name}", "\n" + output));
         foreach (string name in names)

@@ -58,7 +58,7 @@ internal sealed class CommandArguments
             else if (word.Equals("--"u8)) options = false;
             else index = arguments.AddOption(command, words, index);
         }
-        (int min, int max) = command.ArgumentCount;
+        (int min, int max) = command.ArgumentCountWith(arguments);
         if (arguments.Count < min || arguments.Count > max)
         {
             string needs = max == min ? Counted(min)

@@ -22,6 +22,9 @@ internal abstract class ShellCommand
     /// <summary>How many arguments the command takes, without options. Both numbers are inclusive.</summary>
     public abstract (int Min, int Max) ArgumentCount { get; }
 
+    /// <summary>Like <see cref="ArgumentCount"/>, for a command whose options change it.</summary>
+    public virtual (int Min, int Max) ArgumentCountWith(CommandArguments arguments) => ArgumentCount;
+
     public abstract Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken);
 }

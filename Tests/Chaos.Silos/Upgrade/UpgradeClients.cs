@@ -68,11 +68,25 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     public async Task RequireReleasedCommandsAsync()
     {
         await (released.IsFirst ? RequireNewCommandsRefusedAsync() : WaitForNewCommandsAsync());
+        await RefusedAsync<UpgradeNeededException>("range delete", () => Store.DeleteRangeAsync(KeyRange.Prefix("new")));
+        foreach (string gateway in gateways.Split(','))
+        {
+            using IHost one = await ConnectAsync(gateway);
+            IKvGrain grain = one.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
+            var refusal = await Assert.ThrowsAsync<KvGrainException>(() => grain.DeleteRange(KvRange.Prefix([.. "new"u8])));
+            Assert.Equal("UpgradeNeeded", refusal.Code);
+            Assert.Contains("version 0.3.0", refusal.Message, StringComparison.Ordinal);
+        }
         Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
     }
 
-    public Task WaitForNewerFormatsAsync() => PostgresServer.WaitUntilAsync("the cluster uses newer formats",
-        async () => await ((KvClient)Store).GetFormatsAsync() != released.Version);
+    public async Task WaitForNewerFormatsAsync()
+    {
+        await PostgresServer.WaitUntilAsync("the cluster uses newer formats",
+            async () => await ((KvClient)Store).GetFormatsAsync() != released.Version);
+        await Store.PutAsync("range", "1");
+        Assert.Equal(1, await Store.DeleteRangeAsync(KeyRange.Prefix("range")));
+    }
 
     private async Task RequireNewCommandsRefusedAsync()
     {

@@ -51,12 +51,6 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
-        if (!released.IsFirst)
-        {
-            // This build has the formats of 0.2.0, so the way back stays open.
-            await clients.RequireReleasedCommandsAsync();
-            return;
-        }
         await clients.WaitForNewerFormatsAsync();
         Console.WriteLine("  the formats are newer, so the script must refuse to go back");
         Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back", "--version", released.Version],
@@ -73,6 +67,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
+        await clients.WaitForNewerFormatsAsync();
     }
 
     private async Task UpgradeAsync(string program, int[] silos, params string[] options)

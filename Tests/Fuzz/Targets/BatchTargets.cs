@@ -34,9 +34,11 @@ internal static class FuzzBatches
     public static byte[] Key(FuzzRandom random) =>
         random.OneIn(10) ? random.Bytes(20) : [(byte)('a' + random.Below(8)), .. random.Bytes(3)];
 
+    public static byte[] Bound(FuzzRandom random) => random.OneIn(3) ? [] : Key(random);
+
     public static byte[] Value(FuzzRandom random) => random.Bytes(random.OneIn(10) ? 70 : 12);
 
-    public static byte[] Any(FuzzRandom random) => random.Below(19) switch
+    public static byte[] Any(FuzzRandom random) => random.Below(21) switch
     {
         0 or 1 => Operation.Put(Family(random), Key(random), Value(random)),
         2 => Operation.Append(Family(random), Key(random), Value(random)),
@@ -49,6 +51,7 @@ internal static class FuzzBatches
         8 => Operation.Split(ApplyTarget.Descriptor with { RangeVersion = 1 + (ulong)random.Below(3) / 2 }, Key(random),
             new GroupId((uint)random.Below(4)), [new ReplicaId((ulong)random.Below(4))]),
         9 or 10 => MergeStep(random),
+        19 or 20 => Operation.DeleteRange(Family(random), new KeyRange(Bound(random), Bound(random)), random.Below(3)),
         11 or 12 or >= 15 => FuzzSteps.Any(random),
         13 => Operation.Expire((long)(random.Number() >> 1), 1 + random.Below(5)),
         _ => Operation.AdvanceTime((long)(random.Number() >> 1)),
@@ -120,8 +123,8 @@ internal static class FuzzBatches
         {
             if (random.OneIn(3)) writer.AddGet(Family(random), [.. Key(random), (byte)'k']);
             else if (random.OneIn(3)) writer.AddRow(Family(random), [.. Key(random), (byte)'k']);
-            else writer.AddScan(Family(random), random.OneIn(3) ? [] : Key(random), random.OneIn(3) ? [] : Key(random),
-                (int)(random.Number() & int.MaxValue), random.OneIn(2), (int)(random.Number() & int.MaxValue));
+            else writer.AddRange(Family(random), Bound(random), Bound(random), (int)(random.Number() & int.MaxValue),
+                (byte)random.Below(ReadBatchWriter.CountOnly + 1), (int)(random.Number() & int.MaxValue));
         }
         return writer.ToArray();
     }
@@ -143,8 +146,9 @@ internal static class FuzzBatches
 
     private static void AddAny(FuzzRandom random, AnswerBatchWriter writer)
     {
-        switch (random.Below(9))
+        switch (random.Below(10))
         {
+            case 9: writer.AddCounted(1 + (long)(random.Number() >> 2), Bound(random)); break;
             case 6: writer.AddCommitted(new FoundVersion((long)(random.Number() >> 1))); break;
             case 7: writer.AddConflict(new FoundVersion((long)(random.Number() >> 1), random.Below(9))); break;
             case 8:
@@ -217,6 +221,8 @@ internal sealed class OperationTarget : FuzzTarget
             OperationKind.TakeOver => Operation.TakeOver(read.Merge),
             OperationKind.Abandon => Operation.Abandon(read.Merge),
             OperationKind.Thaw => Operation.Thaw(read.Merge),
+            OperationKind.DeleteRange =>
+                Operation.DeleteRange(read.Family, new KeyRange(read.Key.ToArray(), read.End.ToArray()), (int)read.Number),
             OperationKind.Batch or OperationKind.Transaction or >= OperationKind.Prepare =>
                 FuzzSteps.Written(bytes.ToArray()),
             OperationKind.Expire => Operation.Expire(read.Number, (int)read.TotalBytes),
@@ -298,9 +304,10 @@ internal sealed class ReadBatchTarget : FuzzTarget
         var reader = new ReadBatchReader(input);
         while (reader.MoveNext())
         {
+            int flags = (reader.IsReverse ? ReadBatchWriter.Reverse : 0) | (reader.IsKeysOnly ? ReadBatchWriter.KeysOnly : 0)
+                | (reader.IsCount ? ReadBatchWriter.CountOnly : 0);
             if (reader.IsScan)
-                writer.AddScan(reader.Family, reader.Start, reader.End, reader.Limit, reader.IsReverse,
-                    reader.MaxBytes);
+                writer.AddRange(reader.Family, reader.Start, reader.End, reader.Limit, (byte)flags, reader.MaxBytes);
             else if (reader.WantsVersion) writer.AddRow(reader.Family, reader.Key);
             else writer.AddGet(reader.Family, reader.Key);
         }
@@ -370,6 +377,7 @@ internal sealed class AnswerBatchTarget : FuzzTarget
                 case AnswerStatus.Committed: writer.AddCommitted(reader.Version); break;
                 case AnswerStatus.Conflict: writer.AddConflict(reader.Version); break;
                 case AnswerStatus.Aborted: writer.AddAborted(reader.Version.Version); break;
+                case AnswerStatus.Counted: writer.AddCounted(reader.CountedRows, reader.NextKey); break;
                 case AnswerStatus.Row: writer.AddRow(reader.Version, reader.Value); break;
                 case AnswerStatus.Page:
                     writer.BeginPage();

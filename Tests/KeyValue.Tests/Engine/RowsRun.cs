@@ -19,7 +19,8 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
         switch (random.Next(200))
         {
             case < 90: Set(); break;
-            case < 115: Remove(); break;
+            case < 112: Remove(); break;
+            case < 115: await RemoveRangeAsync(); break;
             case < 145: await GetAsync(); break;
             case < 160: Scan(_rows.Cursor, _model); break;
             case < 172: FindDue(); break;
@@ -78,6 +79,32 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     {
         Row row = AnyRow(_start, _end);
         Assert.Equal(Take(row.Family, row.Key) is not null, _rows.Remove(row.Family, row.Key));
+    }
+
+    /// <summary>As in an entry, single rows may change between the fetch and the removal.</summary>
+    private async Task RemoveRangeAsync()
+    {
+        ColumnFamily family = AnyFamily();
+        int first = random.Next(Keys), end = first + random.Next(1, 60), most = random.Next(2) * random.Next(20);
+        KeyRange range = random.Next(15) == 0
+            ? KeyRange.All
+            : new KeyRange(first < 10 ? [] : KeyOf(first), end >= Keys ? [] : KeyOf(end));
+        bool IsInRange(Row row) => row.Family == family && range.Contains(row.Key);
+
+        int fetched = 0;
+        if (random.Next(3) > 0 && _rows.OnDisk?.BeginFetch() is { } fetch)
+        {
+            fetched = _model.Count(IsInRange);
+            fetch.AddRemoval(family, range, most);
+            await fetch.Start()!;
+            for (int i = random.Next(12); i > 0; i--) (random.Next(2) == 0 ? (Action)Set : Remove)();
+        }
+        Row[] expected = [.. Sorted(_model.FindAll(IsInRange), family)];
+        List<byte[]> listed = [];
+        Assert.Equal(_model.RemoveAll(IsInRange), _rows.RemoveRange(family, range, most, listed));
+        listed.Sort((one, other) => Order(one, other));
+        Assert.Equal(Math.Max(fetched, expected.Length) <= most ? expected.Select(row => row.Key) : [], listed);
+        Assert.Equal(_model.Count(row => row.Family == family), _rows.CountOf(family));
     }
 
     private async Task GetAsync()

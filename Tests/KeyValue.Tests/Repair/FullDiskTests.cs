@@ -44,6 +44,14 @@ public sealed class FullDiskTests
     }
 
     [Fact]
+    public void A_range_delete_works_on_a_full_disk_and_frees_space()
+    {
+        Assert.Equal(Fill(), _cluster.Run(() => _client.DeleteRangeAsync(KeyRange.All)));
+        _cluster.RunUntil(() => _cluster.Nodes[Small].GetStatus().Problem is null, Seconds(5), "there is room");
+        Assert.Equal(0, _cluster.Disks[Small].WritesWithoutRoom);
+    }
+
+    [Fact]
     public void Overwriting_little_data_never_fills_the_disk()
     {
         for (int i = 0; i < 2 * DiskBytes / Value.Length; i++) _cluster.Put(_client, KeyOf(i % 50), Value);

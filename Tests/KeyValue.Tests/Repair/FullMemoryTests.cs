@@ -51,6 +51,15 @@ public sealed class FullMemoryTests
     }
 
     [Fact]
+    public void A_range_delete_works_with_full_memory_and_makes_room()
+    {
+        Assert.Equal(Fill(), _cluster.Run(() => _client.DeleteRangeAsync(KeyRange.All)));
+        _cluster.RunFor(Seconds(5));
+        Assert.Equal((null, null), (Status.Problem, Status.Health!.Notice));
+        Put(0);
+    }
+
+    [Fact]
     public void A_full_node_starts_again_and_catches_up_by_snapshots()
     {
         int count = Fill();

@@ -147,6 +147,7 @@ internal sealed record Answer(AnswerStatus Status)
             answers.Add(new Answer(reader.Status)
             {
                 Version = reader.Status is AnswerStatus.Committed or AnswerStatus.Conflict or AnswerStatus.Row
+                    or AnswerStatus.Counted
                     ? reader.Version
                     : default,
                 Value = reader.HasValue ? Bytes.Text(reader.Value) : null,

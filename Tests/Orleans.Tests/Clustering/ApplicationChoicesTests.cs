@@ -55,7 +55,7 @@ public sealed class ApplicationChoicesTests : IAsyncLifetime
         // A transaction works only if the store does not take the application's "kv" for a silo of 0.1.0.
         Assert.True((await client.Get<IKeyValueStore>().Transaction().Put("a", "1").CommitAsync()).Committed);
         Assert.Single((await client.Get<IClusterAdministration>().GetStatusAsync()).Nodes);
-        Assert.False(silo.Get<SiloVersions>().HasOlderSilo());
+        Assert.Equal(KeyValue.FeatureLevel.Highest.Number, silo.Get<SiloVersions>().FindLowestLevel());
     }
 
     [Fact]

@@ -1,0 +1,106 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Range deletes and counts: group by group, in key order.</content>
+public sealed partial class KvClient
+{
+    /// <inheritdoc/>
+    public async Task<long> CountAsync(
+        KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default)
+    {
+        range = await PrepareRangeAsync("Counting", range, options.Family, cancellationToken);
+        var position = new ScanPosition(range.Start.ToArray(), range.End.ToArray(), reverse: false);
+        var scan = new ScanOptions(options.Family, options.Consistency);
+        long count = 0;
+        while (!position.IsDone)
+        {
+            (GroupDescriptor group, OperationAnswer answer) =
+                await ReadPageAsync(position, scan, ReadBatchWriter.CountOnly, NextDeadline(), cancellationToken);
+            count += answer.Version.Version;
+            position.Advance(group, answer, Limits.MaxKeyBytes);
+        }
+        return count;
+    }
+
+    /// <inheritdoc/>
+    public async Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default)
+    {
+        range = await PrepareRangeAsync("A range delete", range, family, cancellationToken);
+        long count = 0;
+        try
+        {
+            foreach (KeyRange part in ReservedKeys.Spare(range))
+            {
+                var position = new ScanPosition(part.Start.ToArray(), part.End.ToArray(), reverse: false);
+                while (!position.IsDone) count += await DeleteNextAsync(position, family, cancellationToken);
+            }
+            return count;
+        }
+        // The other exceptions promise that nothing was changed.
+        catch (KeyValueException failure) when (count > 0)
+        {
+            throw new OutcomeUnknownException($"The range delete stopped after it had removed {count} keys. Repeat it "
+                + $"to remove the rest. Its last step failed: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>
+    /// Deletes the first group's part of what is left, and advances the position. If a key in that part is locked, it
+    /// deletes only the keys before it, or that key alone, so that a stream of transactions cannot hold it up for ever.
+    /// </summary>
+    private async Task<long> DeleteNextAsync(ScanPosition position, ColumnFamily family, CancellationToken token)
+    {
+        TimeSpan deadline = NextDeadline();
+        byte[]? stop = null;
+        for (int lockWaits = 0; ;)
+        {
+            GroupDescriptor group = position.NextGroup(_routes!.Ranges);
+            (byte[] from, byte[] to) = position.Within(group);
+            if (stop is not null && new KeyRange(from, to).Contains(stop)) to = stop;
+            // The session repeats a part's first answer, so a part is only sent anew if it was certainly refused.
+            byte[] delete = Operation.DeleteRange(family, new KeyRange(from, to), Options.MostListedRows);
+            OperationAnswer answer =
+                await Send(group.Group, RequestKind.Write, delete, deadline, expected: null, canMove: false, token);
+            if (answer.Status == AnswerStatus.Counted)
+            {
+                position.AdvanceTo(to);
+                return answer.Version.Version;
+            }
+            bool isLocked = answer.Status == AnswerStatus.Mismatch;
+            if (!isLocked) Require(answer, AnswerStatus.WrongRange);
+            if (!isLocked && position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
+            if (isLocked && answer.Content.AsSpan().SequenceCompareTo(from) > 0) stop = answer.Content;
+            else if (isLocked)
+            {
+                if (answer.Content.AsSpan().SequenceEqual(from)) stop = [.. from, 0];
+                await WaitForLockAsync(lockWaits++, deadline);
+            }
+            if (Now >= deadline)
+                throw new UnavailableException("No replica could delete the range before the deadline "
+                    + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");
+        }
+    }
+
+    /// <summary>Checks a range and the cluster's feature level, and returns a copy of the range.</summary>
+    private async Task<KeyRange> PrepareRangeAsync(
+        string what, KeyRange range, ColumnFamily family, CancellationToken token)
+    {
+        range = new KeyRange(Copy(range.Start), Copy(range.End));
+        TimeSpan deadline = NextDeadline(), refusesAt = Now + (Options.BoundedTimeout / 2);
+        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, token);
+        ArgumentChecks.CheckBound(range.Start, routes.Limits);
+        ArgumentChecks.CheckEnd(range.End, routes.Limits);
+        ArgumentChecks.CheckFamily(family);
+        // A cluster that has just been upgraded raises its level within a second or two.
+        for (int failures = 1; _routes!.Ranges.Level < FeatureLevel.Ranges; failures++)
+        {
+            if (failures > 1 && Now >= refusesAt)
+                throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, FeatureLevel.Ranges)}, without "
+                    + "KeepFormats; nothing was sent.");
+            if (failures > 1) await BackOffAsync(failures, deadline);
+            await LoadRoutesAsync(deadline, token);
+            await WaitForLevelAsync(deadline, token);
+        }
+        return range;
+    }
+}
