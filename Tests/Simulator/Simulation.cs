@@ -33,6 +33,7 @@ public sealed class Simulation
     private readonly ClientProcesses _processes;
     private readonly TransactionClients _transactions;
     private readonly BackupClient _backups;
+    private readonly RangeClients _ranges;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -81,6 +82,7 @@ public sealed class Simulation
         _processes = new ClientProcesses(_cluster);
         _transactions = new TransactionClients(_cluster, _workload);
         _backups = new BackupClient(_cluster, NoteViolation);
+        _ranges = new RangeClients(_cluster, _workload, NoteViolation);
         _faults = new FaultInjector(_cluster, _schedule, _trace, _invariants, _workload, _processes, NoteViolation,
             TimeSpan.FromMilliseconds(_random.Next(4)));
     }
@@ -133,6 +135,8 @@ public sealed class Simulation
         List<Running<bool>> running = StartClients(end);
         // Backups keep groups from becoming idle, so most seeds take none.
         if (_options.Seed % 3 == 0) running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
+        // So do range deletes, which also make the watcher of all keys start again.
+        if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
         RunUntil(() => running.All(client => client.HasEnded), TimeSpan.FromSeconds(60), "all clients ended");
@@ -208,10 +212,12 @@ public sealed class Simulation
             + $"({_faults.DescribeOpen()}; {Rest.WhatIsMissing(_cluster, _invariants)})");
         RunUntilRest();
         _trace.Note("the last reads begin");
-        foreach (SimulatedClient client in _clients)
+        IEnumerable<Func<Task>> lastReads =
+            _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
+        foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync))
         {
             if (_violations.Count > 0) return;
-            Running<bool> reading = _cluster.Begin(() => client.ReadAllAsync(NoteViolation));
+            Running<bool> reading = _cluster.Begin(read);
             RunUntil(() => reading.HasEnded, ConvergenceLimit, "the last reads ended");
             if (reading.Failure is { } failure) NoteViolation($"the last reads failed: {failure}");
         }
@@ -295,6 +301,8 @@ public sealed class Simulation
         {
             ["backups"] = _backups.Backups,
             ["comparisons"] = _backups.Comparisons,
+            ["range deletes"] = _ranges.Deletes,
+            ["counts"] = _ranges.Counts,
         },
         FramesDelivered = _cluster.Network.Delivered,
         FramesDropped = _cluster.Network.Dropped,
