@@ -24,6 +24,7 @@ internal static class BenchCommands
         StoreCommands.CreateTransactions(options),
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),
+        RangeCommand.Create(options),
         EtcdCommand.Create(options),
         new RivalsCommand(options).Create(),
         StartCommand.Create(options),
