@@ -33,6 +33,7 @@ internal sealed class RocksRowEngine : IRowEngine
         (_database, _flushes) = (database, flushes);
         Latest = new RocksReader(database, isSnapshot: false);
         _reclaimer = new SpaceReclaimer(database);
+        _reclaimer.Resume();
         _timer = new Timer(_ => Measure(), null, TimeSpan.Zero, MeasurePeriod);
     }
 
@@ -63,7 +64,11 @@ internal sealed class RocksRowEngine : IRowEngine
 
     public Task<T> RunAsync<T>(Func<T> work, bool isUrgent) => (isUrgent ? _readers : _background).RunAsync(work);
 
-    public void Reclaim(byte[] start, byte[] end) => _reclaimer.Add(start, end);
+    public void Reclaim(byte[] start, byte[] end) => _ = _writer.RunAsync(() =>
+    {
+        using Database.Call call = _database.Enter();
+        return _reclaimer.Add(start, end);
+    });
 
     public void LimitCache(long bytes) => Volatile.Write(ref _cacheBytes, bytes);
 

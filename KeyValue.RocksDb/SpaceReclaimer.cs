@@ -14,18 +14,30 @@ internal sealed class SpaceReclaimer(Database database)
 
     private readonly Lock _lock = new();
     private readonly Workers _worker = new("raft-rows-space", mostThreads: 1);
+    private readonly ReclaimNotes _notes = new(database.Directory);
     private readonly List<(byte[] Start, byte[] End, long AskedAt)> _ranges = [];
     private long _writtenAt;
     private bool _isWorking;
 
     public void NoteWrite() => Volatile.Write(ref _writtenAt, Stopwatch.GetTimestamp());
 
-    public void Add(byte[] start, byte[] end)
+    /// <summary>Takes up the ranges that still waited when the database was last closed.</summary>
+    public void Resume()
     {
+        lock (_lock) _ranges.AddRange(_notes.ReadAll().Select(range => (range.Start, range.End, Stopwatch.GetTimestamp())));
+    }
+
+    /// <summary>Asks for a range's compaction; false if a restart would forget that. It may wait for the disk.</summary>
+    public bool Add(byte[] start, byte[] end)
+    {
+        (start, end) = ReclaimNotes.Widen(start, end);
+        // The batch that deletes the range may come next.
+        NoteWrite();
         lock (_lock)
         {
-            if (!_ranges.Exists(range => range.Start.SequenceEqual(start) && range.End.SequenceEqual(end)))
-                _ranges.Add((start, end, Stopwatch.GetTimestamp()));
+            if (IsWaiting(start, end)) return true;
+            _ranges.Add((start, end, Stopwatch.GetTimestamp()));
+            return _notes.TrySet(start, end, isWaiting: true);
         }
     }
 
@@ -48,6 +60,9 @@ internal sealed class SpaceReclaimer(Database database)
                 using Database.Call call = database.Enter();
                 // This reports no failure. The next write does, if there was one.
                 Native.rocksdb_compact_range(database.Handle, start, (nuint)start.Length, end, (nuint)end.Length);
+                // This throws if closing has ended the compaction early.
+                using Database.Call finished = database.Enter();
+                lock (_lock) _notes.TrySet(start, end, IsWaiting(start, end));
             }
             return true;
         }
@@ -56,6 +71,9 @@ internal sealed class SpaceReclaimer(Database database)
             return false;
         }
     }
+
+    private bool IsWaiting(byte[] start, byte[] end) =>
+        _ranges.Exists(range => range.Start.SequenceEqual(start) && range.End.SequenceEqual(end));
 
     private (byte[] Start, byte[] End)? TakeDue()
     {

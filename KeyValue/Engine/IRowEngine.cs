@@ -35,7 +35,7 @@ internal interface IRowEngine : IAsyncDisposable
     /// <param name="isUrgent">Whether the work is short and a caller waits for it. It passes other work.</param>
     Task<T> RunAsync<T>(Func<T> work, bool isUrgent);
 
-    /// <summary>Asks to return the space of a range's deleted data soon.</summary>
+    /// <summary>Asks to return the space of a range's deleted data soon, even if a restart comes first.</summary>
     void Reclaim(byte[] start, byte[] end);
 
     /// <summary>Sets the memory for the engine's own cache.</summary>

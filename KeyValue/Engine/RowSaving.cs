@@ -48,19 +48,26 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         await WriteBatchAsync(isDurable, batch =>
         {
             for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i, areNew);
+            // The node may stop right after this batch, so ask before it too.
+            Reclaim();
             return isHeaderLate || AddHeader(batch, header);
         });
         if (isHeaderLate) await WriteBatchAsync(isDurable, batch => AddHeader(batch, header));
 
         Result = await access.Engine.RunAsync(() => Finish(caches: !areNew), isUrgent: false);
-        if (HasShrunk) access.Engine.Reclaim(EngineFormat.SpaceStart(Space), EngineFormat.SpaceEnd(Space));
-        else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
+        Reclaim();
     }
 
     public void Dispose()
     {
         old?.Source.Release();
         target.Release();
+    }
+
+    private void Reclaim()
+    {
+        if (HasShrunk) access.Engine.Reclaim(EngineFormat.SpaceStart(Space), EngineFormat.SpaceEnd(Space));
+        else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
     }
 
     /// <returns>The result of <paramref name="fill"/>.</returns>

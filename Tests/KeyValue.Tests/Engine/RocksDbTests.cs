@@ -87,6 +87,23 @@ public sealed class RocksDbTests : IAsyncLifetime
         await WaitAsync(() => _engine.Status.DiskBytes < 20 * Rows);
     }
 
+    [Fact]
+    public async Task The_space_of_a_deleted_range_returns_even_if_the_engine_is_closed_before()
+    {
+        await FillAsync();
+        await ReopenAsync();
+        byte[] longEnd = [.. KeyOf(Rows), .. new byte[4000]];
+        await WriteAsync(batch => batch.DeleteRange(KeyOf(10), longEnd));
+        _engine.Reclaim(KeyOf(10), longEnd);
+        // The request is noted before any later write.
+        await WriteAsync();
+        await File.WriteAllBytesAsync(Path.Combine(Folder, "reclaim-by-a-stranger"), []);
+        await ReopenAsync();
+        await WaitAsync(() => _engine.Status.DiskBytes is > 0 and < 20 * Rows
+            && Directory.GetFiles(Folder, "reclaim-*").Length == 1);
+        Assert.Equal(10, Count(_engine.Latest));
+    }
+
     private static byte[] KeyOf(int number) => Bytes.Of($"key-{number:D5}");
 
     private static byte[] ValueOf(int number)
