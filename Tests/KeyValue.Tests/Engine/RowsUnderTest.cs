@@ -19,7 +19,7 @@ internal sealed class RowsUnderTest : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("rows-").FullName;
     private readonly SimulatedDisk _logDisk = new();
     private IDisk? _disk;
-    private INodeStorage _node = null!;
+    private NodeStorage _node = null!;
 
     public RowOwners Owners { get; } = new();
 
