@@ -17,6 +17,7 @@ internal static class BenchCommands
         MemoryCommand.CreateStep(options),
         GroupsCommand.Create(options),
         GroupsCommand.CreateStep(options),
+        ScaleCommand.Create(options),
         PostgreSqlCommand.Create(options),
         OrleansCommand.Create(options),
         GrainStateCommand.Create(options),

@@ -17,9 +17,15 @@ internal sealed class SiloClient : IAsyncDisposable
         _host.Services.GetRequiredService<IClusterAdministration>());
 
     /// <exception cref="BenchException">The silos cannot be reached.</exception>
-    public static async Task<SiloClient> ConnectAsync(string gateways, CancellationToken cancellationToken)
+    public static Task<SiloClient> ConnectAsync(string gateways, CancellationToken cancellationToken) =>
+        ConnectAsync(gateways, timeout: null, cancellationToken);
+
+    /// <param name="timeout">The deadline of calls; null for the default.</param>
+    /// <exception cref="BenchException">The silos cannot be reached.</exception>
+    public static async Task<SiloClient> ConnectAsync(
+        string gateways, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        IHost host = BuildClient(gateways);
+        IHost host = BuildClient(gateways, timeout);
         try
         {
             await host.StartAsync(cancellationToken);
@@ -37,7 +43,7 @@ internal sealed class SiloClient : IAsyncDisposable
         using (_host) await _host.StopAsync();
     }
 
-    private static IHost BuildClient(string gateways)
+    private static IHost BuildClient(string gateways, TimeSpan? timeout)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.UseOrleansClient(client =>
@@ -45,7 +51,8 @@ internal sealed class SiloClient : IAsyncDisposable
             client.UseGatewayHosts(gateways);
             client.UseConnectionRetryFilter((_, _) => Task.FromResult(false));
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
-            client.AddOrleansRaftClient();
+            client.AddOrleansRaftClient(store =>
+                store.Client = store.Client with { Timeout = timeout ?? store.Client.Timeout });
         });
         return builder.Build();
     }

@@ -105,6 +105,8 @@ public sealed class SiloCluster : IDisposable
 
     public bool IsRunning(int silo) => _silos[silo] is { IsRunning: true };
 
+    public int ProcessIdOf(int silo) => _silos[silo]!.Id;
+
     /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
     public void Kill(int silo) => _silos[silo]!.Kill();
 

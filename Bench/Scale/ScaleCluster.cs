@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Three processes of the program <c>Silo</c>, and a client of them.</summary>
+internal sealed class ScaleCluster : IAsyncDisposable
+{
+    /// <summary>The silo that is killed and refilled.</summary>
+    public const int Victim = SiloCluster.Count - 1;
+
+    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan s_callTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly SiloClient _client;
+
+    private ScaleCluster(string directory, SiloCluster silos, SiloClient client) =>
+        (DataDirectory, Silos, _client) = (Path.Combine(directory, "data"), silos, client);
+
+    public string DataDirectory { get; }
+
+    public string VictimDirectory => Path.Combine(DataDirectory, SiloCluster.NameOf(Victim));
+
+    public SiloCluster Silos { get; }
+
+    public IKeyValueStore Store => _client.Silos.Store;
+
+    public IClusterAdministration Administration => _client.Silos.Administration;
+
+    public IEnumerable<int> ProcessIds => Enumerable.Range(0, SiloCluster.Count).Select(Silos.ProcessIdOf);
+
+    /// <summary>Starts the silos on the data that a directory has, if any, and waits until they are ready.</summary>
+    public static async Task<ScaleCluster> StartAsync(
+        string directory, string[] options, CancellationToken cancellationToken)
+    {
+        Directory.CreateDirectory(directory);
+        // This file lists the ports of an earlier run.
+        File.Delete(Path.Combine(directory, "membership.json"));
+        var silos = new SiloCluster(directory, options);
+        try
+        {
+            silos.StartMissing();
+            await silos.ReadyAsync(cancellationToken);
+            return new ScaleCluster(
+                directory, silos, await SiloClient.ConnectAsync(silos.Gateways, s_callTimeout, cancellationToken));
+        }
+        catch
+        {
+            silos.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Reads a row of every group through the victim's gateway alone.</summary>
+    public async Task ReadThroughVictimAsync(ClusterStatus status, CancellationToken cancellationToken)
+    {
+        await using SiloClient client =
+            await SiloClient.ConnectAsync(Silos.Gateways.Split(',')[Victim], s_callTimeout, cancellationToken);
+        await Task.WhenAll(status.Groups.Select(group =>
+            client.Silos.Store.GetAsync(KeyOf(group), cancellationToken: cancellationToken)));
+    }
+
+    /// <summary>Waits until the victim votes in every group, and has applied what was committed earlier.</summary>
+    public async Task WaitForVictimAsync(ClusterStatus earlier, TimeSpan period, CancellationToken cancellationToken)
+    {
+        var victim = new NodeName(SiloCluster.NameOf(Victim));
+        Dictionary<GroupId, LogIndex> commits = earlier.Groups.ToDictionary(group => group.Group, group => group.Commit);
+        long began = Stopwatch.GetTimestamp();
+        while (await Administration.GetStatusAsync(cancellationToken) is var status
+            && (status.Members.Count < commits.Count || !status.Members.All(HasVictim)))
+        {
+            if (Stopwatch.GetElapsedTime(began) > s_patience)
+                throw new BenchException($"{victim} has not caught up within {s_patience.TotalMinutes} minutes.");
+            await Task.Delay(period, cancellationToken);
+        }
+
+        bool HasVictim(GroupReplicas group) =>
+            group.Descriptor.Replicas.Any(replica => replica.Node == victim && replica.Role == ReplicaRole.Voter)
+            && group.Replicas.Any(replica => replica.Node == victim && replica.Role is "follower" or "leader"
+                && replica.Applied >= commits.GetValueOrDefault(replica.Group));
+    }
+
+    /// <summary>A key in a group's range.</summary>
+    public static byte[] KeyOf(GroupStatus group) => [.. group.Start.Span, 0];
+
+    public async ValueTask DisposeAsync()
+    {
+        using (Silos) await _client.DisposeAsync();
+    }
+}

@@ -1,0 +1,18 @@
+namespace Orleans.Raft.Bench;
+
+/// <summary>The settings of the command <c>scale</c>.</summary>
+/// <param name="SiloOptions">Further options of the silos.</param>
+internal sealed record ScalePlan(
+    string Directory, int Keys, int Clients, TimeSpan Duration, TimeSpan WarmUp, int Runs, string[] SiloOptions);
+
+/// <summary>A measurement of the command <c>scale</c>.</summary>
+internal enum ScaleStep
+{
+    Fill,
+    Random,
+    Cold,
+    Restart,
+    Refill,
+    Hot,
+    Idle,
+}

@@ -1,0 +1,75 @@
+using System.Buffers.Binary;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>
+/// Rows with keys of 16 bytes and values of 256. A value begins with its key's number, which every get checks. The rest
+/// is random, so it does not compress.
+/// </summary>
+internal sealed class ScaleRows(IKeyValueStore store, int count)
+{
+    public const int RowBytes = 16 + ValueBytes;
+
+    private const int ValueBytes = 256;
+    private const int BatchRows = 200;
+
+    /// <summary>Keys whose numbers differ by this much are neighbours; see <see cref="LoadKeys"/>.</summary>
+    private const int Stride = 94;
+
+    /// <summary>Writes every row, in batches of neighbours.</summary>
+    public Task FillAsync(CancellationToken cancellationToken) => Parallel.ForAsync(
+        0, ((count / (Stride * BatchRows)) + 1) * Stride,
+        new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellationToken },
+        async (batch, cancellation) =>
+        {
+            int first = (batch / Stride * Stride * BatchRows) + (batch % Stride);
+            WriteOperation[] rows = [.. Enumerable.Range(0, BatchRows).Select(row => first + (row * Stride))
+                .Where(number => number < count).Select(number => new WriteOperation(Key(number), Value(number)))];
+            if (rows.Length > 0) await store.BatchAsync(rows, cancellation);
+        });
+
+    /// <summary>Puts and gets uniformly random rows.</summary>
+    /// <param name="putShare">0 for only gets, 1 for only puts.</param>
+    public async Task<Measurement> RunAsync(
+        int clients, TimeSpan duration, double putShare, CancellationToken cancellationToken)
+    {
+        LoadResult result = await LoadGenerator.RunAsync(new LoadOptions { Clients = clients, Duration = duration },
+            (_, _) => new ValueTask(UseAsync(putShare)), cancellationToken);
+        return Measurement.From(result, loadShare: null, busyShare: null, cpuMicroseconds: null);
+    }
+
+    /// <summary>Puts and gets rows until some work has ended, and returns the result of each second.</summary>
+    public async Task<List<Measurement>> RunDuringAsync(Task work, int clients, CancellationToken cancellationToken)
+    {
+        List<Measurement> seconds = [];
+        do seconds.Add(await RunAsync(clients, TimeSpan.FromSeconds(1), putShare: 0.5, cancellationToken));
+        while (!work.IsCompleted);
+        await work;
+        return seconds;
+    }
+
+    private Task UseAsync(double putShare)
+    {
+        int number = Random.Shared.Next(count);
+        return Random.Shared.NextDouble() < putShare ? store.PutAsync(Key(number), Value(number)) : GetAsync(number);
+    }
+
+    private async Task GetAsync(int number)
+    {
+        if (await store.GetAsync(Key(number)) is not { Length: ValueBytes } value
+            || BinaryPrimitives.ReadInt32LittleEndian(value.Span) != number)
+            throw new BenchException($"Row {number} is missing or wrong. A new directory needs the step Fill.");
+    }
+
+    private static byte[] Key(int number) => [.. LoadKeys.Key(number), .. "-16"u8];
+
+    private static byte[] Value(int number)
+    {
+        byte[] value = new byte[ValueBytes];
+        Random.Shared.NextBytes(value);
+        BinaryPrimitives.WriteInt32LittleEndian(value, number);
+        return value;
+    }
+}
