@@ -71,13 +71,16 @@ public sealed record FormationPlan(
     public static IReadOnlyList<byte[]> EvenSplitKeys(int groups)
     {
         const int Symbols = LastPrintable - FirstPrintable + 1;
+        // Two characters give 8,836 keys. A third is used only for more groups, because existing stores compare their
+        // split keys with these.
+        int parts = groups > Symbols * Symbols ? Symbols : 1;
         var keys = new List<byte[]>();
         for (int i = 1; i < groups; i++)
         {
-            // Two characters give 8,836 possible split keys, enough for any initial number of groups.
-            int place = (int)((long)i * Symbols * Symbols / groups);
+            (int place, int part) = Math.DivRem((int)((long)i * Symbols * Symbols * parts / groups), parts);
             int high = FirstPrintable + place / Symbols, low = FirstPrintable + place % Symbols;
-            keys.Add(low == FirstPrintable ? [(byte)high] : [(byte)high, (byte)low]);
+            keys.Add(part > 0 ? [(byte)high, (byte)low, (byte)(FirstPrintable + part)]
+                : low == FirstPrintable ? [(byte)high] : [(byte)high, (byte)low]);
         }
         return keys;
     }

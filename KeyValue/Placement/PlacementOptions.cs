@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed record PlacementOptions
 {
     /// <summary>The maximum number of groups in a cluster.</summary>
-    internal const int MaxGroups = 8192;
+    internal const int MaxGroups = 16_384;
 
     /// <summary>
     /// Replicas that each group should have, 1 to 9; fewer while there are not enough nodes. Default 3.

@@ -183,6 +183,8 @@ public class RangeMapTests
     [InlineData(3)]
     [InlineData(94)]
     [InlineData(100)]
+    [InlineData(8836)]
+    [InlineData(8837)]
     [InlineData(StoreNodeOptions.MaxGroups)]
     public void Even_split_keys_ascend_and_give_each_group_about_the_same_share(int groups)
     {
