@@ -210,6 +210,7 @@ public sealed partial class EmbeddedCluster
             IsMeasured = true,
             Memory = _memory,
             Engine = _options.Engine,
+            EngineOfNewStores = StoreEngine.Disk,
             DiskEngine = RocksDbEngine.Instance,
             NodesOnDisk = _options.OpenStorage is null ? () => _nodes.Count : null,
         }, _ => Task.FromResult(opened.Storage), _network.For(name));

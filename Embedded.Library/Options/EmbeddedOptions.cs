@@ -47,7 +47,7 @@ public sealed record EmbeddedOptions
 
     /// <summary>
     /// Where the nodes keep their rows. A data directory of the other engine is converted at the start. Default null:
-    /// a directory keeps its engine.
+    /// a directory keeps its engine, and a new one uses the disk.
     /// </summary>
     public StoreEngine? Engine { get; init; }
 

@@ -161,6 +161,7 @@ public sealed class SiloNode : IAsyncDisposable
             IsMeasured = true,
             Memory = Options.Memory,
             Engine = Options.Engine,
+            EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,
             DiskEngine = Options.DiskEngine,
             HasOlderHosts = Options.KeepFormats ? () => true : null,
             LevelLimit = Options.Slots is null ? null : _versions.FindLowestLevel,

@@ -99,7 +99,7 @@ public sealed class OrleansRaftOptions
 
     /// <summary>
     /// Where this silo keeps its rows. A data directory of the other engine is converted at the start. Default null: a
-    /// directory keeps its engine. Slots ignore this.
+    /// directory keeps its engine, and a new one uses the disk if there is a <see cref="DiskEngine"/>. Slots ignore this.
     /// </summary>
     public StoreEngine? Engine { get; set; }
 

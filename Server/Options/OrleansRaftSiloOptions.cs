@@ -83,7 +83,7 @@ public sealed class OrleansRaftSiloOptions
     public int? MemoryLimit { get; set; }
 
     /// <summary>Where this silo keeps its rows. A data directory of the other engine is converted at the start.
-    /// Default: a directory keeps its engine.</summary>
+    /// Default: a directory keeps its engine, and a new one uses the disk.</summary>
     public StoreEngine? Engine { get; set; }
 
     /// <summary>If false, the silo hosts grains and uses the store, but keeps nothing: it needs no directory and no

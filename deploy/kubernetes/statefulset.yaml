@@ -90,7 +90,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # All data is in memory: see docs/operate/sizing.md. A CPU limit would delay heartbeats.
+          # The memory holds the cache of rows: see docs/operate/sizing.md. A CPU limit would delay heartbeats.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }

@@ -44,17 +44,67 @@ public sealed class ConversionTests
     [InlineData(StoreEngine.Disk)]
     public void A_directory_keeps_its_engine_if_none_is_named(StoreEngine engine)
     {
-        var stage = new EngineStage(nodes: 1, engine: engine) { Engine = null };
+        var stage = new EngineStage(nodes: 1, engine: engine, change: options => options with
+        {
+            PerNode = node => node with { EngineOfNewStores = StoreEngine.Disk },
+        });
+        stage.Engine = null;
         stage.Restart(stage.FirstNode);
         Assert.Equal(engine == StoreEngine.Disk, IsOnDisk(stage));
     }
 
-    [Fact]
-    public void Rows_stay_in_memory_while_the_formats_of_the_previous_version_are_kept() => Assert.False(IsOnDisk(
-        new EngineStage(nodes: 1, change: options => options with
+    [Theory]
+    [InlineData(null, false, true, null)]
+    [InlineData(null, true, true, "formats are kept")]
+    [InlineData(StoreEngine.Disk, true, true, "formats are kept")]
+    [InlineData(null, false, false, "has set no DiskEngine")]
+    public void A_new_store_uses_the_disk_or_warns_why_it_cannot(
+        StoreEngine? named, bool keepsFormats, bool hasEngine, string? reason)
+    {
+        var log = new LogLines();
+        var stage = new EngineStage(nodes: 1, change: options => options with
         {
-            PerNode = node => node with { HasOlderHosts = () => true },
-        })));
+            Engine = _ => named,
+            Logger = log,
+            PerNode = node => node with
+            {
+                EngineOfNewStores = StoreEngine.Disk,
+                HasOlderHosts = () => keepsFormats,
+                DiskEngine = hasEngine ? node.DiskEngine : null,
+            },
+        });
+        Assert.Equal(reason is null, IsOnDisk(stage));
+        string[] warnings = [.. log.Lines.Where(line => line.Contains("keeps its rows in memory instead"))];
+        if (reason is null) Assert.Empty(warnings);
+        else Assert.Contains(reason, Assert.Single(warnings));
+    }
+
+    [Fact]
+    public void A_new_store_that_is_set_to_the_disk_does_not_start_without_the_engine()
+    {
+        var cluster = new StoreCluster(new StoreClusterOptions
+        {
+            Nodes = 1,
+            Engine = _ => StoreEngine.Disk,
+            PerNode = node => node with { DiskEngine = null },
+        });
+        cluster.StartNode(cluster.Names[0]);
+        cluster.RunFor(Seconds(1));
+        Assert.Contains("is set to keep its rows on the disk", cluster.StartFailure[cluster.Names[0]].Message);
+    }
+
+    [Fact]
+    public void Rows_on_disk_stay_there_while_the_formats_of_the_previous_version_are_kept()
+    {
+        bool keepsFormats = false;
+        var stage = new EngineStage(nodes: 1, change: options => options with
+        {
+            PerNode = node => node with { HasOlderHosts = () => keepsFormats },
+        });
+        (keepsFormats, stage.Engine) = (true, null);
+        stage.Restart(stage.FirstNode);
+        Assert.True(IsOnDisk(stage));
+    }
 
     [Fact]
     public void Rows_on_disk_never_fall_back_to_memory()

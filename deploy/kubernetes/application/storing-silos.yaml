@@ -56,7 +56,7 @@ spec:
             httpGet: { path: /health, port: web }
             periodSeconds: 2
             timeoutSeconds: 5
-          # All data is in memory: see docs/operate/sizing.md.
+          # The memory holds the cache of rows: see docs/operate/sizing.md.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }
