@@ -15,16 +15,14 @@ internal static class ScaleCommand
         Option<int> keys = BenchOptions.Count("--keys", 1, 100_000_000, "How many keys.", 20_000_000);
         Option<int> clients = BenchOptions.Count("--clients", 1, 4096, "Callers at once.", 256);
         Option<int> groups = BenchOptions.Count("--groups", 1, StoreNodeOptions.MaxGroups, "For Idle.", 10_000);
-        var silo = new Option<string>("--silo") { Description = "Further options of the silos, in one argument." };
         var command = new Command("scale", "Three silos with data larger than their memory. It stays in --data.")
         {
-            steps, keys, clients, groups, silo, options.Seconds, options.WarmUp, options.Runs, options.Data,
+            steps, keys, clients, groups, options.Seconds, options.WarmUp, options.Runs, options.Data,
         };
         command.SetAction((parsed, cancellation) => RunAsync(new ScalePlan(
             Path.GetFullPath(parsed.GetValue(options.Data)!), parsed.GetValue(keys), parsed.GetValue(clients),
             TimeSpan.FromSeconds(parsed.GetValue(options.Seconds)),
-            TimeSpan.FromSeconds(parsed.GetValue(options.WarmUp)), parsed.GetValue(options.Runs),
-            parsed.GetValue(silo)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []),
+            TimeSpan.FromSeconds(parsed.GetValue(options.WarmUp)), parsed.GetValue(options.Runs)),
             parsed.GetValue(steps)!, parsed.GetValue(groups), cancellation));
         return command;
     }
@@ -48,7 +46,7 @@ internal static class ScaleCommand
     private static async Task RunLargeAsync(ScalePlan plan, ScaleStep[] steps, CancellationToken cancellation)
     {
         await using ScaleCluster cluster = await ScaleCluster.StartAsync(
-            Path.Combine(plan.Directory, $"scale-{plan.Keys}"), plan.SiloOptions, cancellation);
+            Path.Combine(plan.Directory, $"scale-{plan.Keys}"), [], cancellation);
         var store = new LargeStore(cluster, plan, cancellation);
         foreach (ScaleStep step in steps)
         {

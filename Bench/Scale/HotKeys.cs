@@ -36,9 +36,7 @@ internal static class HotKeys
                 + $"disk: {await meter.DescribeAsync(cancellationToken)}");
         }
 
-        // A limit for the disk engine could make the memory engine refuse the rows.
         Task<ScaleCluster> StartAsync(StoreEngine engine) => ScaleCluster.StartAsync(
-            Path.Combine(scratch.Path, $"{engine}"),
-            ["--engine", $"{engine}", .. engine == StoreEngine.Disk ? plan.SiloOptions : []], cancellationToken);
+            Path.Combine(scratch.Path, $"{engine}"), ["--engine", $"{engine}"], cancellationToken);
     }
 }

@@ -1,9 +1,7 @@
 namespace Orleans.Raft.Bench;
 
 /// <summary>The settings of the command <c>scale</c>.</summary>
-/// <param name="SiloOptions">Further options of the silos.</param>
-internal sealed record ScalePlan(
-    string Directory, int Keys, int Clients, TimeSpan Duration, TimeSpan WarmUp, int Runs, string[] SiloOptions);
+internal sealed record ScalePlan(string Directory, int Keys, int Clients, TimeSpan Duration, TimeSpan WarmUp, int Runs);
 
 /// <summary>A measurement of the command <c>scale</c>.</summary>
 internal enum ScaleStep
