@@ -17,6 +17,12 @@ internal interface IRowsOnDisk
 
     IRowFetch BeginFetch();
 
+    /// <summary>Whether <see cref="IRows.FindDue"/> needs no disk.</summary>
+    bool KnowsDue(ColumnFamily family, long timeMilliseconds, int most);
+
+    /// <summary>Reads on a worker what <see cref="KnowsDue"/> finds missing, or a part of it.</summary>
+    Task PrepareDueAsync(ColumnFamily family, long timeMilliseconds, int most);
+
     /// <summary>Runs work that reads views on a worker.</summary>
     Task<T> RunAsync<T>(Func<T> work);
 

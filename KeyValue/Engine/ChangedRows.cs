@@ -12,22 +12,20 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
     /// <summary>The estimated heap use of a row in a map, beside its key and value.</summary>
     private const int RowBytes = 104;
 
-    // How far beyond a due time the saved deadlines are read, so that not every search reads the disk.
-    private const int AheadMilliseconds = 1000;
-    private const int MostRowsAhead = 256;
-
     private OrderedMap? _latest;
 
     // The changes that a checkpoint is storing. They lie between the latest ones and the saved rows.
     private OrderedMap? _saving;
 
     /// <summary>
-    /// Keys without their values. The engine sorts deadlines by time, but rows must expire in key order. Invariant: it
-    /// holds every changed row that has a deadline, and every other row whose deadline is before
-    /// <see cref="_nextSaved"/>.
+    /// Keys without their values. Invariant: it holds every changed row that has a deadline, and every other row in the
+    /// <see cref="_window"/>.
     /// </summary>
     private OrderedMap? _deadlines;
-    private long _nextSaved = earliestSaved;
+    private DeadlineWindow _window = new(earliestSaved);
+
+    // A read for the present window that a worker was given; null if there is none.
+    private Task<FoundDeadlines>? _reading;
 
     public RowTotals Totals { get; private set; } = totals;
 
@@ -35,8 +33,9 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
 
     public long MemoryBytes => UnsavedBytes + BytesOf(_deadlines);
 
-    public long EarliestDeadline =>
-        Totals.Deadlines == 0 ? long.MaxValue : Math.Min(_deadlines?.EarliestDeadline ?? long.MaxValue, _nextSaved);
+    public long EarliestDeadline => Totals.Deadlines == 0
+        ? long.MaxValue
+        : Math.Min(_deadlines?.EarliestDeadline ?? long.MaxValue, _window.EarliestOutside);
 
     /// <summary>Starts from the changes of a view.</summary>
     public static ChangedRows From(ColumnFamily family, FamilyView view, long earliestSaved)
@@ -91,12 +90,28 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
     public IRowCursor Cursor(SavedRows? saved) => new LayeredCursor(
         LayeredCursor.Over(_latest?.Cursor()), LayeredCursor.Over(_saving?.Cursor()), saved?.Cursor(family));
 
-    /// <inheritdoc cref="IRows.FindDue"/>
-    public void FindDue(SavedRows? saved, long timeMilliseconds, int most, List<byte[]> found)
+    /// <summary>Like <see cref="IRows.FindDue"/>, once <see cref="NextRead"/> returns null.</summary>
+    public void FindDue(long timeMilliseconds, int most, List<byte[]> found)
     {
-        if (Totals.Deadlines == 0) return;
-        if (_nextSaved <= timeMilliseconds && saved is not null) ReadDeadlines(saved, timeMilliseconds);
-        _deadlines?.FindDue(timeMilliseconds, most, found);
+        if (Totals.Deadlines > 0) _deadlines?.FindDue(timeMilliseconds, most, found);
+    }
+
+    /// <inheritdoc cref="DeadlineWindow.ReadFor"/>
+    public DeadlineRead? NextRead(KeyClip clip, long timeMilliseconds, int most)
+    {
+        if (_reading is { IsCompletedSuccessfully: true }) Add(_reading.Result, clip);
+        return Totals.Deadlines == 0 ? null : _window.ReadFor(_deadlines, timeMilliseconds, most);
+    }
+
+    /// <summary>Notes that a worker does the <see cref="NextRead"/>.</summary>
+    public void Expect(Task<FoundDeadlines> reading) => _reading = reading;
+
+    /// <summary>Takes the result of the <see cref="NextRead"/>.</summary>
+    public void Add(FoundDeadlines found, KeyClip clip)
+    {
+        foreach ((long deadline, byte[] key) in found.Rows)
+            if (clip.Contains(family, key) && !TryGet(key, out _, out _)) AddDeadline(key, deadline);
+        (_window, _reading) = (_window.With(found), null);
     }
 
     public FamilyView View() => new(_latest?.Snapshot(), _saving?.Snapshot(), Totals);
@@ -128,7 +143,7 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
     /// <summary>Forgets the changes that the checkpoint has stored.</summary>
     public void EndSaving(long earliest)
     {
-        (_saving, _deadlines, _nextSaved) = (null, null, earliest);
+        (_saving, _deadlines, _window, _reading) = (null, null, new DeadlineWindow(earliest), null);
         AddDeadlines(_latest);
     }
 
@@ -154,25 +169,6 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
         rows.FindDue(long.MaxValue - 1, int.MaxValue, keys);
         foreach (byte[] key in keys)
             if (rows.TryGet(key, out _, out RowHeader header)) AddDeadline(key, header.DeadlineMilliseconds);
-    }
-
-    /// <summary>Adds the saved rows that are due at a time, and a few more.</summary>
-    private void ReadDeadlines(SavedRows saved, long timeMilliseconds)
-    {
-        using IEngineCursor? cursor = saved.SeekDeadline(family, _nextSaved);
-        int ahead = 0;
-        for (bool found = cursor is not null; found; found = cursor!.MoveNext())
-        {
-            ReadOnlySpan<byte> key = EngineFormat.ReadDeadlineKey(cursor!.Key.Span, out long deadline);
-            long early = deadline - timeMilliseconds;
-            if (early > 0 && (early > AheadMilliseconds || ++ahead > MostRowsAhead))
-            {
-                _nextSaved = deadline;
-                return;
-            }
-            if (saved.Clip.Contains(family, key) && !TryGet(key, out _, out _)) AddDeadline(key, deadline);
-        }
-        _nextSaved = long.MaxValue;
     }
 }
 

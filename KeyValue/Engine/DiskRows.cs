@@ -75,9 +75,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
     public long EarliestDeadline(ColumnFamily family) => _families[(int)family].EarliestDeadline;
 
-    public void FindDue(ColumnFamily family, long timeMilliseconds, int most, List<byte[]> found) =>
-        _families[(int)family].FindDue(_saved, timeMilliseconds, most, found);
-
     public bool TryGet(ColumnFamily family, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out RowHeader header)
     {
         value = default;

@@ -28,6 +28,9 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
 
     public RowCache Cache { get; } = new(cacheBytes);
 
+    /// <summary>How many due rows a search may bring into memory at once, however small its group is.</summary>
+    public int DeadlinesPerRead { get; } = (int)Math.Clamp(cacheBytes >> 12, 2, 4096);
+
     public SpaceCatalog Spaces { get; } = new(faults);
 
     public RowOwners Owners => owners;

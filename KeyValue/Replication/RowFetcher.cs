@@ -16,7 +16,7 @@ internal sealed class RowFetcher(Replica replica)
     public bool IsIdle => !_isFetching && _reads == 0;
 
     /// <summary>Whether committed entries wait for their rows, or have only just got them.</summary>
-    public bool HoldsEntries => _asked > replica.Core.LastApplied;
+    public bool HoldsEntries => _isFetching || _asked > replica.Core.LastApplied;
 
     /// <summary>Returns the first of the next committed entries that can be applied now.</summary>
     public ReadOnlyMemory<LogEntry> TakeReady(ReadOnlyMemory<LogEntry> entries)
@@ -28,7 +28,7 @@ internal sealed class RowFetcher(Replica replica)
         if (first <= _asked) return entries[..(int)Math.Min((ulong)entries.Length, _asked.Value - first.Value + 1)];
 
         Task? fetch = replica.State.FetchFor(entries.Span, out int count);
-        _asked = entries.Span[count - 1].Index;
+        if (count > 0) _asked = entries.Span[count - 1].Index;
         if (fetch is null) return entries[..count];
         _isFetching = true;
         _ = PostAfterAsync(fetch, new ContinuationInput(_ =>

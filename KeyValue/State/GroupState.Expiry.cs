@@ -28,13 +28,17 @@ public sealed partial class GroupState
     /// <summary>Sets <see cref="GroupTime.PresentMilliseconds"/> for the reads that follow.</summary>
     internal void NotePresent(long milliseconds) => _time.PresentMilliseconds = milliseconds;
 
-    /// <summary>Whether any row is due at the given time and can be removed.</summary>
+    /// <summary>Whether any row is due at the given time and can be removed; true if only the disk can tell.</summary>
     internal bool HasRemovable(long timeMilliseconds)
     {
         if (NextDeadlineMilliseconds > timeMilliseconds) return false;
         _due.Clear();
         for (int i = 0; i < IRows.Families && _due.Count == 0; i++)
+        {
+            // The entry that the leader then proposes reads the disk outside the turn, and may remove nothing.
+            if (Rows.OnDisk?.KnowsDue((ColumnFamily)i, timeMilliseconds, WithLocked(1)) == false) return true;
             FindRemovable((ColumnFamily)i, timeMilliseconds, 1);
+        }
         return _due.Count > 0;
     }
 
@@ -85,10 +89,13 @@ public sealed partial class GroupState
     {
         KeyLocks locks = Transactions.Locks;
         _due.Clear();
-        Rows.FindDue(family, timeMilliseconds, (int)Math.Min(int.MaxValue, (long)most + locks.Count), _due);
+        Rows.FindDue(family, timeMilliseconds, WithLocked(most), _due);
         if (!Faults.Has(FaultPoint.LockedRowExpires)) _due.RemoveAll(key => locks.Blocks(family, key, isWrite: true));
         if (_due.Count > most) _due.RemoveRange(most, _due.Count - most);
     }
+
+    /// <summary>How many due rows must be found to get this many that are not locked.</summary>
+    private int WithLocked(int rows) => (int)Math.Min(int.MaxValue, (long)rows + Transactions.Locks.Count);
 
     private void Expire(in ParsedOperation expire)
     {

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupState
 {
     /// <summary>Fetches the rows for the first of the entries that are applied next.</summary>
-    /// <param name="count">How many of the entries this covers; at least one.</param>
+    /// <param name="count">How many of the entries this covers; 0 if another fetch must follow.</param>
     /// <returns>Null if those entries can be applied at once.</returns>
     internal Task? FetchFor(ReadOnlySpan<LogEntry> entries, out int count)
     {
@@ -24,6 +24,11 @@ public sealed partial class GroupState
                 if (kind is OperationKind.Split or OperationKind.Expire or OperationKind.DeleteRange)
                     count = Math.Max(i, 1);
                 if (i >= count) break;
+                if (kind == OperationKind.Expire && FetchDue(commands.Operation) is { } due)
+                {
+                    count = 0;
+                    return due;
+                }
                 if (kind != OperationKind.DeleteRange) AddRowsOf(commands.Operation, fetch);
                 else if (++ranges == 1) FetchRange(in commands, fetch);
             }
@@ -48,6 +53,19 @@ public sealed partial class GroupState
         return fetch.Start();
     }
 
+    /// <summary>Finds out which rows an Expire operation removes; null if that is known.</summary>
+    private Task? FetchDue(ReadOnlySpan<byte> bytes)
+    {
+        ParsedOperation expire = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
+        for (int i = 0; i < IRows.Families && status == AnswerStatus.Ok; i++)
+        {
+            int most = WithLocked((int)expire.TotalBytes);
+            if (!Rows.OnDisk!.KnowsDue((ColumnFamily)i, expire.Number, most))
+                return Rows.OnDisk.PrepareDueAsync((ColumnFamily)i, expire.Number, most);
+        }
+        return null;
+    }
+
     private void AddRowsOf(ReadOnlySpan<byte> bytes, IRowFetch fetch)
     {
         ParsedOperation operation = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
@@ -68,6 +86,9 @@ public sealed partial class GroupState
             case OperationKind.Load:
                 for (var rows = new ByteReader(operation.Writes); EncodedRow.TryRead(ref rows, out EncodedRow row);)
                     fetch.AddKey(row.Family, row.Key);
+                // A load looks for the group's last key.
+                for (int i = 0; i < IRows.Families; i++)
+                    fetch.AddScan((ColumnFamily)i, [], [], isReverse: true, mostRows: 1, mostBytes: 1);
                 break;
             case OperationKind.Expire:
                 for (int i = 0; i < IRows.Families; i++)

@@ -171,6 +171,28 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public void Many_saved_rows_expire_together_without_a_read_in_a_turn_and_without_all_their_keys_in_memory()
+    {
+        const int Rows = 5 * RowExpiry.MostRows;
+        var stage = new EngineStage(nodes: 1, change: options => options with { RowCacheBytes = 2 << 20 });
+        stage.Cluster.Run(() => stage.Client.BatchAsync([.. Enumerable.Range(0, Rows).Select(row =>
+            new WriteOperation(BitConverter.GetBytes(row), [1]) { TimeToLive = Seconds(5) })]));
+        stage.Checkpoint(stage.FirstNode);
+        Replica replica = stage.Cluster.ReplicaOn(stage.FirstNode);
+        Assert.Equal(Rows, replica.State.Rows.Count);
+
+        long mostBytes = 0;
+        stage.Cluster.RunUntil(() =>
+        {
+            mostBytes = Math.Max(mostBytes, replica.State.Rows.MemoryBytes - replica.State.Rows.OnDisk!.UnsavedBytes);
+            return replica.State.Rows.Count == 0;
+        }, Seconds(20), "the rows have expired");
+
+        Assert.Equal(0, stage.Cluster.Nodes[stage.FirstNode].States.Engine!.Unfetched);
+        Assert.InRange(mostBytes, 1, 2 * RowExpiry.MostRows * 108);
+    }
+
+    [Fact]
     public void A_slow_engine_delays_calls_but_causes_no_election()
     {
         var stage = new EngineStage(nodes: 3, change: options => options with { RowCacheBytes = 1 << 20 });

@@ -23,7 +23,7 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
             case < 115: await RemoveRangeAsync(); break;
             case < 145: await GetAsync(); break;
             case < 160: Scan(_rows.Cursor, _model); break;
-            case < 172: FindDue(); break;
+            case < 172: await FindDueAsync(); break;
             case < 188: await GoOnSavingAsync(); break;
             case < 191: _views.Add((_rows.View(), [.. _model])); break;
             case < 194: CheckView(); break;
@@ -145,12 +145,18 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     private static IEnumerable<Row> Sorted(IEnumerable<Row> rows, ColumnFamily family) => rows
         .Where(row => row.Family == family).OrderBy(row => Convert.ToHexString(row.Key), StringComparer.Ordinal);
 
-    private void FindDue()
+    private async Task FindDueAsync()
     {
         ColumnFamily family = AnyFamily();
         int time = random.Next(2) == 0 ? random.Next(500) : random.Next(6000), most = random.Next(1, 30);
         Row[] mortal = [.. Sorted(_model, family).Where(row => row.Deadline != 0)];
         Assert.All(mortal, row => Assert.InRange(_rows.EarliestDeadline(family), 0, row.Deadline));
+        // The result of a worker may be used after any other calls.
+        if (random.Next(3) == 0 && _rows.OnDisk is { } disk)
+        {
+            await disk.PrepareDueAsync(family, time, most);
+            if (random.Next(2) == 0) return;
+        }
         List<byte[]> found = [];
         _rows.FindDue(family, time, most, found);
         Assert.True(found.TrueForAll(key => mortal.Any(row => Order(row.Key, key) == 0)),
