@@ -10,6 +10,8 @@ internal sealed partial class OwnReplicas
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
+    public ElectionQueue Elections { get; } = new();
+
     /// <summary>Whether all replicas here together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
     public bool HasLongLogs => Interlocked.Read(ref _logBytes) > node.Space.Memory.LogLimitBytes;
@@ -27,6 +29,7 @@ internal sealed partial class OwnReplicas
     {
         foreach (Replica replica in TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
+        Elections.Tick(now);
         _wasTroubled = isTroubled;
         _damageReports.Tick(now);
     }

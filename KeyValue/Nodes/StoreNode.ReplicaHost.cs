@@ -20,6 +20,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     SnapshotPace IReplicaHost.SnapshotPace => _replicas.SnapshotPace;
 
+    ElectionQueue IReplicaHost.Elections => _replicas.Elections;
+
     NodeLiveness IReplicaHost.Liveness => Liveness;
 
     bool IReplicaHost.IsDismissed => IsDismissed;

@@ -17,6 +17,9 @@ internal sealed class FirstCampaigns
     private TimeSpan _nextAt;
     private TimeSpan _pause;
 
+    /// <summary>Whether this is the chosen replica, and it has campaigns left.</summary>
+    public bool IsExpected => _left > 0;
+
     /// <summary>When this replica should campaign; null if it is not the chosen one.</summary>
     public static TimeSpan? TimeFor(IReplicaHost host, OwnReplica own, RecoveredReplica recovered)
     {

@@ -26,6 +26,8 @@ internal interface IReplicaHost
 
     SnapshotPace SnapshotPace { get; }
 
+    ElectionQueue Elections { get; }
+
     NodeLiveness Liveness { get; }
 
     /// <summary>Whether this node was removed from the cluster.</summary>

@@ -16,6 +16,9 @@ public sealed partial class Replica
     /// <summary>The node of the leader that the core knows; null if unknown.</summary>
     internal NodeName? LeaderNode => NodeOf(Core.Leader);
 
+    /// <inheritdoc cref="FirstCampaigns.IsExpected"/>
+    internal bool IsChosenToLead => _campaigns.IsExpected;
+
     /// <summary>
     /// Whether no request waits, no transaction is open, and no snapshot is under way or still needed, here or in a
     /// split-off replica.
@@ -82,6 +85,8 @@ public sealed partial class Replica
     {
         if (AwaitsBase) return;
         _storageWatch.Tick();
+        Silence.Election.Update();
+        if (Silence.Election.IsWaiting) return;
         Core.Tick(Now);
         Snapshots.Tick();
         _members.Tick();

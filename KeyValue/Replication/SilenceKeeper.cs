@@ -14,11 +14,13 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     private TimeSpan? _alarm;
     private volatile bool _isAsleep;
 
-    /// <summary>Whether the replica is silent or has stopped: then it needs no ticks.</summary>
+    /// <summary>Whether the replica is silent, waits to campaign, or has stopped: then it needs no ticks.</summary>
     public bool IsAsleep => _isAsleep;
 
     /// <summary>Which ticks the replica needs while it is awake.</summary>
     public TickNeed Ticks { get; } = new(replica, expiry);
+
+    public ElectionTicket Election { get; } = new(replica);
 
     /// <summary>Whether the replica has had no request for so long that its group should fall silent.</summary>
     public bool IsDue => replica.Now - _lastAskedAt >= replica.Options.SilenceAfter;
@@ -52,12 +54,13 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     public void Update()
     {
         Ticks.Update();
+        Election.Update();
         bool isSilent = replica.Core.IsSilent && replica.StopReason is null;
         if (isSilent || _watched.Length > 0) Watch(isSilent ? NodesToWatch() : []);
         TimeSpan? alarm = isSilent && replica.Core.Role == Role.Leader ? NextAt() : null;
         if (alarm != _alarm) replica.Host.SetAlarm(replica, alarm);
         _alarm = alarm;
-        bool isAsleep = isSilent || replica.StopReason is not null;
+        bool isAsleep = isSilent || Election.IsWaiting || replica.StopReason is not null;
         if (isAsleep == _isAsleep) return;
         _isAsleep = isAsleep;
         replica.Host.NoteAsleep(replica);

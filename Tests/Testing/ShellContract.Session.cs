@@ -69,7 +69,7 @@ public abstract partial class ShellContract : ShellTests
     [InlineData("groups add", "BadArgument")]
     [InlineData("groups add 0", "BadArgument")]
     [InlineData("groups add -1", "BadArgument")]
-    [InlineData("groups add 8193", "BadArgument")]
+    [InlineData("groups add 16385", "BadArgument")]
     [InlineData("groups add 1e3", "BadArgument")]
     [InlineData("groups drop 1", "BadArgument")]
     [InlineData("groups add 1 --from 0", "BadOption")]
