@@ -26,8 +26,8 @@ internal sealed class EmbeddedArguments
     private readonly Option<int> _replicas = StrictCommandLine.Number("--replicas", 3, 1,
         FormationPlan.MaxReplicationFactor,
         "How many replicas each group has. Of 3 replicas any one may fail, of 5 any two.");
-    private readonly Option<int> _splitSize = StrictCommandLine.Number("--split-size", 64, 1, 1 << 20,
-        "The size of a group's keys and values above which it is split, in MiB.");
+    private readonly Option<int?> _splitSize = StrictCommandLine.Number("--split-size", 1, 1 << 20,
+        "The size of a group's keys and values above which it is split, in MiB (default 256 on disk, 64 in memory).");
     private readonly Option<int> _mergeSize = StrictCommandLine.Number("--merge-size", 0, 0, 1 << 19,
         "The size below which two neighbouring groups together are merged, in MiB; at most half of --split-size. "
         + "0: never.");
@@ -73,20 +73,25 @@ internal sealed class EmbeddedArguments
         Controller = new ControllerOptions
         {
             IsBalanceOn = !parsed.GetValue(_noBalance),
-            Placement = new PlacementOptions
-            {
-                ReplicaCount = parsed.GetValue(_replicas),
-                SplitBytes = (long)parsed.GetValue(_splitSize) << 20,
-                MergeBytes = (long)parsed.GetValue(_mergeSize) << 20,
-                GoneAfter = TimeSpan.FromSeconds(parsed.GetValue(_goneAfter)),
-                MaxMoves = parsed.GetValue(_moves),
-            },
+            Placement = ReadPlacement(parsed),
         },
         Engine = parsed.GetValue(_engine),
         FlushToDisk = !parsed.GetValue(_noFlush),
         StartsWithoutMajority = parsed.GetValue(_withoutMajority),
         LoggerFactory = loggers,
     };
+
+    private PlacementOptions ReadPlacement(ParseResult parsed)
+    {
+        var placement = new PlacementOptions
+        {
+            ReplicaCount = parsed.GetValue(_replicas),
+            MergeBytes = (long)parsed.GetValue(_mergeSize) << 20,
+            GoneAfter = TimeSpan.FromSeconds(parsed.GetValue(_goneAfter)),
+            MaxMoves = parsed.GetValue(_moves),
+        };
+        return parsed.GetValue(_splitSize) is { } size ? placement with { SplitBytes = (long)size << 20 } : placement;
+    }
 
     private static byte[][] ParseKeys(string list) => [.. list.Split(',').Select(word =>
     {

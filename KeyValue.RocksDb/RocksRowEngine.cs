@@ -12,6 +12,8 @@ internal sealed class RocksRowEngine : IRowEngine
     /// <summary>A disk answers many reads at once as quickly as one.</summary>
     private const int Readers = 8;
 
+    private const int MeasurementsPerTrim = 20;
+
     private static readonly TimeSpan MeasurePeriod = TimeSpan.FromMilliseconds(500);
 
     private readonly Database _database;
@@ -26,6 +28,7 @@ internal sealed class RocksRowEngine : IRowEngine
     private Task? _closing;
     private long _cacheBytes;
     private long _backgroundErrors;
+    private int _measurements;
 
     /// <param name="flushes">If false, no batch is made durable.</param>
     public RocksRowEngine(Database database, bool flushes)
@@ -116,6 +119,7 @@ internal sealed class RocksRowEngine : IRowEngine
             long errors = Property("background-errors");
             if (Interlocked.Exchange(ref _backgroundErrors, errors) != errors) _ = AskForFailureAsync();
             _reclaimer.Tick();
+            if (Interlocked.Increment(ref _measurements) % MeasurementsPerTrim == 0) NativeHeap.Trim();
         }
         catch (FencedException)
         {

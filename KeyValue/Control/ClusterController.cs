@@ -34,6 +34,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     // Why the last run failed; null if it succeeded. Only RunAsync touches it.
     private string? _lastFailure;
 
+    private PlacementOptions Placement => node.AreAllOnDisk ? options.Placement.OnDisk() : options.Placement;
+
     /// <summary>
     /// Whether this is the active controller: it has read its rows, and its node still leads the meta group.
     /// </summary>
@@ -100,7 +102,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (DependsOnNodes(request) && registry.IsListening(node.Now)) return GroupReply.Of(GroupReplyStatus.Busy);
             controller = registry.Controller;
             var administration = new AdministrationServer(
-                registry, options.Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
+                registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
             answer = administration.Serve(request);
             _runs.NoteNews();
         }
@@ -232,7 +234,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         ClusterModel model = registry.Model(now);
         Forget(registry, model, now, round);
         if (MustHurry(registry)) _runs.NoteNews();
-        foreach (Decision decision in PlacementController.Decide(model, options.Placement))
+        foreach (Decision decision in PlacementController.Decide(model, Placement))
         {
             GroupEntry group = registry.Groups[decision.Group];
             // An administrator's split takes priority.

@@ -16,6 +16,9 @@ internal interface IControlNode
     /// <summary>The time on the node's monotonic clock.</summary>
     TimeSpan Now { get; }
 
+    /// <summary>Whether this node keeps its rows on disk, and knows of no node that keeps them in memory.</summary>
+    bool AreAllOnDisk => false;
+
     /// <summary>The term in which this node's replica leads the meta group; null while it does not.</summary>
     Term? MetaTerm { get; }
 

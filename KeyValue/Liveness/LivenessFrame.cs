@@ -10,7 +10,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="BootNonce">Changes with every start of the sender.</param>
 /// <param name="Sequence">
-/// Starts at <see cref="ThirdReleaseSequence"/> with every start of the sender, and grows by one per frame.
+/// Starts at <see cref="ThirdReleaseSequence"/> or <see cref="OnDiskSequence"/> with every start of the sender, and grows
+/// by one per frame.
 /// </param>
 internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonce, ulong Sequence)
 {
@@ -22,6 +23,9 @@ internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonc
 
     /// <summary>The first sequence number since version 0.3.0, whose nodes understand more control messages.</summary>
     public const ulong ThirdReleaseSequence = FirstSequence + (1UL << 62);
+
+    /// <summary>The first sequence number of a node that keeps its rows on disk.</summary>
+    public const ulong OnDiskSequence = ThirdReleaseSequence + (1UL << 61);
 
     private const uint Magic = 0x564C_524F; // "ORLV"
     private const byte Version = 1;

@@ -7,14 +7,14 @@ namespace Orleans.Raft.KeyValue;
 /// frames to an unresponsive node do not pile up.
 /// </summary>
 internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INetwork network, ulong bootNonce,
-    TimeSpan interval)
+    TimeSpan interval, bool isOnDisk)
 {
     // The array is never modified, only replaced.
     private volatile FormationNode[] _peers = [];
     private readonly Lock _lock = new();
     private readonly HashSet<NodeName> _underWay = [];
     private TimeSpan _next;
-    private ulong _sequence = LivenessFrame.ThirdReleaseSequence;
+    private ulong _sequence = isOnDisk ? LivenessFrame.OnDiskSequence : LivenessFrame.ThirdReleaseSequence;
 
     public void Update(NodeDirectory nodes) => _peers = [.. nodes.Nodes.Where(node => node.Name != self.Name)];
 

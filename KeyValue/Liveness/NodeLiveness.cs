@@ -74,6 +74,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasThirdRelease;
     }
 
+    /// <summary>Whether a node is known to keep its rows in memory.</summary>
+    public bool HasRowsInMemory(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasRowsInMemory;
+    }
+
     /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
     public TimeSpan UnheardFor(NodeName node)
     {
@@ -167,6 +173,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public bool IsUpgraded => _sequence >= LivenessFrame.FirstSequence;
 
         public bool HasThirdRelease => _sequence >= LivenessFrame.ThirdReleaseSequence;
+
+        public bool HasRowsInMemory => WasAlive && _sequence < LivenessFrame.OnDiskSequence;
 
         public HashSet<INodeWatcher> Watchers { get; } = [];
 

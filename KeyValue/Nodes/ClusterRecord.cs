@@ -128,7 +128,7 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
         _record = record;
         LivenessSender ??= new LivenessSender(
             record.Cluster, new FormationNode(node.Name, node.Storage.StoreId), network, node.NextRandom(),
-            node.ReplicaOptions.HeartbeatInterval);
+            node.ReplicaOptions.HeartbeatInterval, isOnDisk: node.States.Engine is not null);
         LivenessSender.Update(directory);
     }
 }

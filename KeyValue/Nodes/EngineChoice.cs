@@ -30,8 +30,8 @@ internal static partial class EngineChoice
                 "it is set to keep its rows on the disk") + $", but {why} Nothing was changed.");
         }
 
-        int nodes = options.NodesOnDisk is { } count ? Math.Max(count(), options.Nodes.Count) : 1;
-        var budget = new EngineBudget(EngineBudget.BoundOf(options.Replica, options.Memory) / Math.Max(1, nodes));
+        int nodes = options.NodesOnDisk is { } count ? Math.Max(1, Math.Max(count(), options.Nodes.Count)) : 1;
+        var budget = new EngineBudget(EngineBudget.BoundOf(options.Replica, options.Memory, nodes) / nodes);
         (long rows, long blocks) = budget.CacheBytes(options.Replica, dataBytes: 0);
         var setup = new EngineSetup(
             options.DiskEngine!, disk, target, budget.WriteBufferBytes, options.RowCacheBytes ?? rows, blocks);

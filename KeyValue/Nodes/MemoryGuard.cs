@@ -11,9 +11,13 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 {
     private const int MostSnapshotsAtOnce = 2;
 
+    /// <summary>With many groups each checkpoint is small, and spends most of its time waiting for flushes.</summary>
+    private const int MostCheckpointsAtOnce = 16;
+
     /// <summary>The file and the flushes of a snapshot cost about as much as this many bytes.</summary>
     private const long SnapshotOverheadBytes = 1 << 20;
 
+    private static readonly TimeSpan IdlePeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RemeasurePeriod = TimeSpan.FromSeconds(20);
 
     private readonly MemoryPool _pool = options.Memory ?? new MemoryPool(heap: null);
@@ -29,6 +33,9 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private readonly WriteReserve _reserve = new();
     private TimeSpan _measureAt;
     private TimeSpan _remeasureAt;
+
+    // No measurement is needed before this time, unless entries are applied. It would visit every replica.
+    private (long AppliedEntries, TimeSpan Until) _idle;
     private bool _hasWarned;
     private bool _wasFull;
 
@@ -37,7 +44,6 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     /// <summary>The last measurement; null if there is no limit.</summary>
     public MemoryBudget? Budget => _budget;
 
-    /// <summary>The log bytes that the node's replicas may keep together.</summary>
     public long LogLimitBytes => Volatile.Read(ref _logLimitBytes);
 
     public bool IsStarting => !_starting.IsOver;
@@ -57,6 +63,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     public void Tick(TimeSpan now)
     {
+        if (now < _idle.Until && node.Counters[StoreCount.AppliedEntries] == _idle.AppliedEntries
+            && !space.AreReplicasArriving) return;
         if (now >= _measureAt && !Interlocked.Exchange(ref _isMeasuring, true)) _ = MeasureAsync(now);
     }
 
@@ -107,11 +115,15 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     private static long FreedBytesOf(Replica replica) => replica.LogBytes + (replica.UnsavedBytes ?? 0);
 
+    private static long ShortenedBytesOf(Replica replica) =>
+        FreedBytesOf(replica) - (replica.Snapshots.Taking.KeepsLog ? replica.LogBytes : 0);
+
     private EngineBudget EngineBudgetOf(MemoryBudget? budget)
     {
-        long bound = EngineBudget.BoundOf(options.Replica, options.Memory);
+        int nodes = budget?.Nodes ?? 1;
+        long bound = EngineBudget.BoundOf(options.Replica, options.Memory, nodes);
         // An application that needs the memory gets the caches' share, but the logs keep room to work.
-        return new EngineBudget(Math.Clamp(budget?.LimitBytes ?? bound, bound / 4, bound) / (budget?.Nodes ?? 1));
+        return new EngineBudget(Math.Clamp(budget?.LimitBytes ?? bound, bound / 4, bound) / nodes);
     }
 
     private void LimitCaches(MemoryUse use, MemoryBudget? budget)
@@ -126,6 +138,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     {
         try
         {
+            long appliedEntries = node.Counters[StoreCount.AppliedEntries];
             Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
             _starting.EndIfServing(now);
             MemoryUse use = Use(replicas);
@@ -138,13 +151,14 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
             long logRoom = (logLimit * 3 / 4) - use.LogBytes;
-            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas);
+            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
             long room = budget?.RoomBytes ?? long.MaxValue;
             // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
             long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit);
             bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + allowedExcess;
             _measureAt = now + SpaceGuard.TimeToFill(Math.Min(room, logRoom));
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
+            _idle = (appliedEntries, _state == SpaceState.Enough && logRoom >= 0 ? now + IdlePeriod : now);
         }
         finally
         {
@@ -166,22 +180,27 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             : SpaceState.MemoryFull;
     }
 
-    /// <summary>Shortens the log that frees the most for the least writing. False if none can shrink.</summary>
-    private static async Task<bool> ShortenLogsAsync(Replica[] replicas)
+    /// <summary>Shortens the logs that free the most for the least writing. False if none can shrink.</summary>
+    private async Task<bool> ShortenLogsAsync(Replica[] replicas, long excessBytes)
     {
-        int underWay = replicas.Count(replica => replica.Snapshots.Taking.IsUnderWay);
-        if (underWay >= MostSnapshotsAtOnce) return true;
+        bool isOnDisk = node.States.Engine is not null;
+        Replica[] underWay = Array.FindAll(replicas, replica => replica.Snapshots.Taking.IsUnderWay);
+        int count = underWay.Length, most = isOnDisk ? MostCheckpointsAtOnce : MostSnapshotsAtOnce;
+        if (isOnDisk) excessBytes -= underWay.Sum(ShortenedBytesOf);
         // While a long log is being replaced, a snapshot for a much shorter one is not worth its cost.
-        long least = replicas.Select(FreedBytesOf).DefaultIfEmpty().Max() / 4;
+        long least = replicas.Select(ShortenedBytesOf).DefaultIfEmpty().Max() / 4;
         foreach (Replica replica in replicas
-            .Where(replica => FreedBytesOf(replica) > least && !replica.Snapshots.Taking.IsUnderWay)
+            .Where(replica => ShortenedBytesOf(replica) > least && !replica.Snapshots.Taking.IsUnderWay)
             .OrderByDescending(replica =>
-                (double)FreedBytesOf(replica) / (replica.CheckpointBytes + SnapshotOverheadBytes)))
+                (double)ShortenedBytesOf(replica) / (replica.CheckpointBytes + SnapshotOverheadBytes)))
         {
-            if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryShortenLog()) == true)
-                return true;
+            if (count >= most || excessBytes <= 0) break;
+            long bytes = ShortenedBytesOf(replica);
+            if (await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryShortenLog()) != true) continue;
+            if (!isOnDisk) return true;
+            (count, excessBytes) = (count + 1, excessBytes - bytes);
         }
-        return underWay > 0;
+        return count > 0;
     }
 
     private void Change(SpaceState state)

@@ -77,6 +77,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
 
     public TimeSpan Now => _host.Now;
 
+    public bool AreAllOnDisk => _host.States.Engine is not null
+        && !_host.Directory.Nodes.Any(other => _host.Liveness.HasRowsInMemory(other.Name));
+
     public Term? MetaTerm => Own is { Report: { } report } ? report.Term : null;
 
     public GroupDescriptor? Meta => Own is { Descriptor: { IsUnknown: false } descriptor } ? descriptor : null;

@@ -6,6 +6,14 @@ public sealed record PlacementOptions
     /// <summary>The maximum number of groups in a cluster.</summary>
     internal const int MaxGroups = 16_384;
 
+    /// <summary>A node in memory rewrites a whole group for each snapshot, and holds it twice to catch up.</summary>
+    private const long SplitBytesInMemory = 64 << 20;
+
+    /// <summary>Fewer groups make fewer and larger checkpoints. Larger ones would pause too long to split.</summary>
+    private const long SplitBytesOnDisk = 256 << 20;
+
+    private readonly long? _splitBytes;
+
     /// <summary>
     /// Replicas that each group should have, 1 to 9; fewer while there are not enough nodes. Default 3.
     /// </summary>
@@ -38,8 +46,15 @@ public sealed record PlacementOptions
     /// <summary>The maximum number of leadership transfers in one round of decisions. Default 8.</summary>
     public int MaxTransfers { get; init; } = 8;
 
-    /// <summary>A group is split when its keys and values exceed this many bytes. Default 64 MiB.</summary>
-    public long SplitBytes { get; init; } = 64 << 20;
+    /// <summary>
+    /// A group is split when its keys and values exceed this many bytes. Default 64 MiB. If it is not set, a cluster
+    /// whose nodes all keep their rows on disk uses 256 MiB.
+    /// </summary>
+    public long SplitBytes
+    {
+        get => _splitBytes ?? SplitBytesInMemory;
+        init => _splitBytes = value;
+    }
 
     /// <summary>
     /// A group with more operations per second is split near the median key of its recent requests. A read counts as a
@@ -89,4 +104,7 @@ public sealed record PlacementOptions
             problems.Add($"ImbalanceBytesTolerated is {ImbalanceBytesTolerated}; it must not be negative.");
         return problems;
     }
+
+    /// <summary>These options for a cluster whose nodes all keep their rows on disk.</summary>
+    internal PlacementOptions OnDisk() => this with { SplitBytes = _splitBytes ?? SplitBytesOnDisk };
 }

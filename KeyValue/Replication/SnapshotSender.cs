@@ -13,7 +13,13 @@ internal sealed class SnapshotSender(Replica replica)
     // Followers that wait for a snapshot which is still being taken.
     private readonly HashSet<ReplicaId> _awaiting = [];
 
+    // A follower that has received a whole snapshot installs it and asks for the next entries by this time.
+    private TimeSpan? _installedBy;
+
     public bool IsIdle => _sending.Count == 0;
+
+    /// <summary>Whether a follower receives a snapshot, or has only just received one.</summary>
+    public bool HasSentLately => !IsIdle || (_installedBy is { } time && replica.Now < time);
 
     public void Start(ReplicaId follower)
     {
@@ -72,6 +78,7 @@ internal sealed class SnapshotSender(Replica replica)
         }
         // The follower's next answers show whether it installed the snapshot.
         _sending.Remove(from);
+        _installedBy = replica.Now + (2 * replica.Options.SnapshotRetryInterval);
         End(sending);
         replica.Core.ReportSnapshotEnded(from, replica.Now);
     }

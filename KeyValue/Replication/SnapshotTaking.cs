@@ -51,6 +51,12 @@ internal sealed class SnapshotTaking
     /// </summary>
     public bool IsSplitOff { get; private set; }
 
+    /// <summary>
+    /// Whether the log is kept for a follower that receives rows on disk. Checkpoints follow each other faster than a
+    /// large group is sent, so the follower would otherwise need one snapshot after another. Any thread may read this.
+    /// </summary>
+    public bool KeepsLog { get; private set; }
+
     public bool IsUnderWay => _checkpoint is not null;
 
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
@@ -104,6 +110,8 @@ internal sealed class SnapshotTaking
     public void NoteLogBytes()
     {
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
+        KeepsLog = _isOnDisk && _replica.Snapshots.Sender.HasSentLately
+            && bytes < _replica.Host.Memory.LogLimitBytes / 4;
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);
         _notedLogBytes = bytes;
@@ -128,7 +136,7 @@ internal sealed class SnapshotTaking
     public bool TryShortenLog()
     {
         long before = _replica.Core.LogBytes;
-        if (before > 2 * Space.LogBytes && _replica.Storage.Snapshot is { } file)
+        if (!KeepsLog && before > 2 * Space.LogBytes && _replica.Storage.Snapshot is { } file)
             _replica.Core.Compact(LogIndex.Min(file.Last.Index, _replica.Core.LastApplied));
         return _replica.Core.LogBytes < before || TryTake();
     }
@@ -294,7 +302,7 @@ internal sealed class SnapshotTaking
         RaftNode core = _replica.Core;
         upTo = LogIndex.Min(upTo, LogIndex.Min(core.LastApplied, core.DurableIndex));
         long kept = 4 * (_replica.Host.HasLongLogs ? ShareToCover : LogBytesToCover);
-        if (core.Role == Role.Leader && core.LogBytes < kept)
+        if (core.Role == Role.Leader && (core.LogBytes < kept || KeepsLog))
             foreach (Member member in core.Configuration.Members)
                 if (core.GetProgress(member.Id) is { } progress) upTo = LogIndex.Min(upTo, progress.Match);
         core.Compact(upTo);

@@ -11,14 +11,19 @@ internal readonly record struct EngineBudget(long BoundBytes)
     private const long UnlimitedBytes = 256 << 20;
     private const long LeastDefaultBytes = 48 << 20;
 
+    /// <summary>Without a container, the heap's limit is the whole machine, which other processes use too.</summary>
+    private const long MostDefaultBytesPerNode = 384 << 20;
+
     /// <summary>The rest is for messages, and for batches on their way to the engine.</summary>
     private const double PlannedShare = 0.9;
 
     public long WriteBufferBytes => Math.Min(BoundBytes / 10, 192 << 20);
 
     /// <summary>The store's bound in a process: the setting, or else a quarter of the heap's limit.</summary>
-    public static long BoundOf(ReplicaOptions options, MemoryPool? pool) => options.MemoryLimitBytes
-        ?? (pool?.HeapBytes is { } heap ? Math.Max(heap / 4, LeastDefaultBytes) : UnlimitedBytes);
+    public static long BoundOf(ReplicaOptions options, MemoryPool? pool, int nodes) => options.MemoryLimitBytes
+        ?? (pool?.HeapBytes is { } heap
+            ? Math.Clamp(heap / 4, LeastDefaultBytes, nodes * MostDefaultBytesPerNode)
+            : UnlimitedBytes);
 
     /// <summary>The limit for logs and unsaved changes together. Writes wait when they reach twice as much.</summary>
     public long LogBytes(ReplicaOptions options) => Math.Min(options.NodeLogBytes, BoundBytes / 6);

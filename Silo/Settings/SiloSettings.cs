@@ -73,8 +73,8 @@ internal sealed record SiloSettings
             + "(default 32)."),
         ("Replicas", "--replicas", "How many replicas each group has. Of 3 replicas any one may fail, of 5 any two "
             + "(default 3)."),
-        ("SplitSize", "--split-size", "The size of a group's keys and values above which it is split, in MiB "
-            + "(default 64)."),
+        ("SplitSize", "--split-size", "The size of a group's keys and values above which it is split, in MiB. Without "
+            + "it: 256 if all rows are on disk, else 64."),
         ("MergeSize", "--merge-size", "The size below which two neighbouring groups together are merged, in MiB; at "
             + "most half of --split-size (default 0: never)."),
         ("GoneAfter", "--gone-after", "After how many seconds without an answer a silo's replicas are replaced "
@@ -192,11 +192,12 @@ internal sealed record SiloSettings
         var placement = new PlacementOptions
         {
             ReplicaCount = reader.Number("Replicas", 3, 1, FormationPlan.MaxReplicationFactor) ?? 0,
-            SplitBytes = (reader.Number("SplitSize", 64, 1, 1 << 20) ?? 0L) << 20,
             MergeBytes = (reader.Number("MergeSize", 0, 0, 1 << 19) ?? 0L) << 20,
             GoneAfter = TimeSpan.FromSeconds(reader.Number("GoneAfter", 600, 5, 1 << 30) ?? 0),
             MaxMoves = reader.Number("Moves", 4, 1, 1000) ?? 0,
         };
+        if (reader.Number("SplitSize", null, 1, 1 << 20) is { } splitSize)
+            placement = placement with { SplitBytes = (long)splitSize << 20 };
         reader.Check("MergeSize", placement.MergeBytes <= placement.SplitBytes / 2,
             "at most half of SplitSize (--split-size)");
         SelfRepairOptions repair = OrleansRaftSiloOptions.Complete(

@@ -1,0 +1,64 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.KeyValue.Tests;
+
+/// <summary>Groups on disk may grow larger than those in memory, and can still be copied under load.</summary>
+public sealed class LargeGroupTests
+{
+    [Fact]
+    public void Groups_split_at_the_larger_size_only_while_no_node_keeps_its_rows_in_memory()
+    {
+        var stage = new EngineStage(nodes: 3, change: options => options with { Controller = new ControllerOptions() });
+        stage.Cluster.RunFor(Seconds(1));
+        Assert.All(stage.Cluster.Nodes.Values, node => Assert.True(node.Control!.AreAllOnDisk));
+
+        stage.Cluster.CrashNode(stage.FirstNode);
+        stage.Cluster.RunFor(Seconds(1));
+        Assert.All(stage.Cluster.Nodes.Values, node => Assert.True(node.Control!.AreAllOnDisk));
+
+        stage.Engine = StoreEngine.Memory;
+        stage.Restart(stage.FirstNode);
+        stage.Cluster.RunFor(Seconds(1));
+        Assert.All(stage.Cluster.Nodes.Values, node => Assert.False(node.Control!.AreAllOnDisk));
+    }
+
+    [Fact]
+    public void A_split_size_that_is_set_applies_to_both_engines()
+    {
+        var unset = new PlacementOptions();
+        Assert.Equal((64 << 20, 256 << 20), (unset.SplitBytes, unset.OnDisk().SplitBytes));
+        Assert.Equal(64 << 20, (unset with { SplitBytes = 64 << 20 }).OnDisk().SplitBytes);
+    }
+
+    [Fact]
+    public void A_follower_needs_only_one_snapshot_although_its_leader_takes_checkpoints_while_sending_it()
+    {
+        const int Rows = 400;
+        string value = new('x', 1000);
+        var stage = new EngineStage(nodes: 3, change: options => options with
+        {
+            Replica = new ReplicaOptions
+            {
+                SnapshotLogBytes = 4096,
+                SnapshotChunkBytes = 1024,
+                SnapshotBytesPerSecond = 64 << 10,
+            },
+        });
+        NodeName behind = stage.Cluster.Followers()[0];
+        stage.Cluster.Isolate(behind);
+        for (int row = 0; row < Rows; row++) stage.Put($"k{row}", value);
+        stage.Cluster.Network.Heal();
+
+        for (int write = 0; write < 400; write++)
+        {
+            stage.Put("k0", value);
+            stage.Cluster.RunFor(TimeSpan.FromMilliseconds(50));
+        }
+
+        stage.Cluster.WaitForEqualReplicas();
+        Assert.InRange(stage.Cluster.Nodes[behind].Counters[StoreCount.SnapshotReceivedBytes],
+            Rows * value.Length, 3 * Rows * value.Length / 2);
+    }
+}
