@@ -13,22 +13,18 @@ internal sealed class ScaleRows(IKeyValueStore store, int count)
     public const int RowBytes = 16 + ValueBytes;
 
     private const int ValueBytes = 256;
-    private const int BatchRows = 200;
+    private const int BatchRows = 3000;
 
     /// <summary>Keys whose numbers differ by this much are neighbours; see <see cref="LoadKeys"/>.</summary>
     private const int Stride = 94;
 
-    /// <summary>Writes every row, in batches of neighbours.</summary>
-    public Task FillAsync(CancellationToken cancellationToken) => Parallel.ForAsync(
-        0, ((count / (Stride * BatchRows)) + 1) * Stride,
-        new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellationToken },
-        async (batch, cancellation) =>
-        {
-            int first = (batch / Stride * Stride * BatchRows) + (batch % Stride);
-            WriteOperation[] rows = [.. Enumerable.Range(0, BatchRows).Select(row => first + (row * Stride))
-                .Where(number => number < count).Select(number => new WriteOperation(Key(number), Value(number)))];
-            if (rows.Length > 0) await store.BatchAsync(rows, cancellation);
-        });
+    /// <summary>Writes every row in key order, as an import does.</summary>
+    public Task FillAsync(CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        Enumerable.Range(0, Stride).SelectMany(first => Enumerable.Range(0, (count - first + Stride - 1) / Stride)
+            .Select(row => first + (row * Stride)).Chunk(BatchRows)),
+        new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = cancellationToken },
+        (numbers, cancellation) => new ValueTask(store.BatchAsync(
+            Array.ConvertAll(numbers, number => new WriteOperation(Key(number), Value(number))), cancellation)));
 
     /// <summary>Puts and gets uniformly random rows.</summary>
     /// <param name="putShare">0 for only gets, 1 for only puts.</param>

@@ -54,8 +54,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
         List<Task> work = _cut is null ? [] : [rows.PrepareCutAsync(_cut)];
         if (_removal is not null) work.Add(_removal());
-        foreach ((ColumnFamily, byte[])[] keys in _keys?.Chunk(KeysPerWorker) ?? [])
-            work.Add(RunAsync(() => Read(keys)));
+        if (_keys is { } keys) work.Add(ReadAsync(keys));
         if (_scans is { } scans) work.Add(RunAsync(() => scans.ForEach(scan => scan())));
         return WaitForAllAsync(work);
     }
@@ -64,6 +63,23 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     private static async Task WaitForAllAsync(List<Task> work)
     {
         foreach (Task one in work) await one;
+    }
+
+    private async Task ReadAsync(List<(ColumnFamily Family, byte[] Key)> keys)
+    {
+        // The rows may release the source between the two steps.
+        RowSource source = saved!.Source.Share();
+        try
+        {
+            int done = 0;
+            if (keys.Count >= NeighbourRead.LeastKeys)
+                await RunAsync(() => done = NeighbourRead.Run(keys, saved, access.Cache, ticket));
+            await WaitForAllAsync([.. keys.Skip(done).Chunk(KeysPerWorker).Select(part => RunAsync(() => Read(part)))]);
+        }
+        finally
+        {
+            source.Release();
+        }
     }
 
     private async Task RunAsync(Action read)

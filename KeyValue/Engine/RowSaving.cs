@@ -19,6 +19,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private readonly ByteBuffer _value = new();
     private readonly List<(byte[] Start, byte[] End)> _gaps = [];
 
+    // Whether an earlier checkpoint has put the space into the engine's catalog.
+    private bool _isNamed;
+
     public required RowTotals[] Totals { get; init; }
 
     /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
@@ -39,6 +42,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     /// <param name="areNew">Whether no changed key is among the old rows, and none is worth caching.</param>
     public async Task WriteAsync(Func<byte[]>? header, bool areNew)
     {
+        _isNamed = !areNew && old?.Source == target;
         if (old is not null && old.Source != target)
             for (int i = 0; i < IRows.Families; i++) await CopyAsync(old, (ColumnFamily)i);
 
@@ -74,8 +78,10 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private async Task<bool> WriteBatchAsync(bool isDurable, Func<IEngineBatch, bool> fill)
     {
         using IEngineBatch batch = access.Engine.CreateBatch();
-        // Every batch names the space's replica, so that the rows of an interrupted copy are found and deleted.
-        batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
+        // Naming the space's replica lets the rows of an interrupted copy be found and deleted. Later checkpoints leave
+        // it out, because this lowest key would make all the engine's new files overlap.
+        if (!_isNamed)
+            batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
         bool result = await access.Engine.RunAsync(() => fill(batch), isUrgent: false);
         Lease.Require();
         await access.WriteAsync(batch, isDurable);

@@ -182,11 +182,12 @@ public sealed class CheckpointTests
         Assert.Equal(Rows, replica.State.Rows.Count);
 
         long mostBytes = 0;
-        stage.Cluster.RunUntil(() =>
+        stage.Cluster.EngineOf(stage.FirstNode).Latency = () =>
         {
             mostBytes = Math.Max(mostBytes, replica.State.Rows.MemoryBytes - replica.State.Rows.OnDisk!.UnsavedBytes);
-            return replica.State.Rows.Count == 0;
-        }, Seconds(20), "the rows have expired");
+            return Task.CompletedTask;
+        };
+        stage.Cluster.RunUntil(() => replica.State.Rows.Count == 0, Seconds(20), "the rows have expired");
 
         Assert.Equal(0, stage.Cluster.Nodes[stage.FirstNode].States.Engine!.Unfetched);
         Assert.InRange(mostBytes, 1, 2 * RowExpiry.MostRows * 108);

@@ -113,6 +113,9 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
         if (random.Next(2) == 0 && _rows.OnDisk?.BeginFetch() is { } fetch)
         {
             fetch.AddKey(asked.Family, asked.Key);
+            // Runs of neighbours are fetched by a cursor.
+            for (int key = random.Next(8) == 0 ? 0 : Keys; key < Keys; key += 1 + (random.Next(4) / 3))
+                fetch.AddKey(key % 50 == 0 ? AnyFamily() : asked.Family, KeyOf(key));
             fetch.AddScan(asked.Family, asked.Key, AnyRow(0, Keys).Key, random.Next(2) == 0, 5, 100);
             await (fetch.Start() ?? Task.CompletedTask);
         }
