@@ -13,18 +13,22 @@ internal sealed class ScaleRows(IKeyValueStore store, int count)
     public const int RowBytes = 16 + ValueBytes;
 
     private const int ValueBytes = 256;
-    private const int BatchRows = 3000;
+    private const int BatchRows = 900;
+    private const int Writers = 8;
 
     /// <summary>Keys whose numbers differ by this much are neighbours; see <see cref="LoadKeys"/>.</summary>
     private const int Stride = 94;
 
-    /// <summary>Writes every row in key order, as an import does.</summary>
-    public Task FillAsync(CancellationToken cancellationToken) => Parallel.ForEachAsync(
-        Enumerable.Range(0, Stride).SelectMany(first => Enumerable.Range(0, (count - first + Stride - 1) / Stride)
-            .Select(row => first + (row * Stride)).Chunk(BatchRows)),
-        new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = cancellationToken },
-        (numbers, cancellation) => new ValueTask(store.BatchAsync(
-            Array.ConvertAll(numbers, number => new WriteOperation(Key(number), Value(number))), cancellation)));
+    /// <summary>Writes every row. Each of a few writers fills its part of the keys in order, as an import does.</summary>
+    public Task FillAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(Enumerable.Range(0, Stride).Chunk((Stride / Writers) + 1).Select(async firsts =>
+        {
+            foreach (int[] numbers in firsts.SelectMany(NeighboursFrom).Chunk(BatchRows))
+            {
+                WriteOperation[] rows = [.. numbers.Select(number => new WriteOperation(Key(number), Value(number)))];
+                await store.BatchAsync(rows, cancellationToken);
+            }
+        }));
 
     /// <summary>Puts and gets uniformly random rows.</summary>
     /// <param name="putShare">0 for only gets, 1 for only puts.</param>
@@ -44,6 +48,11 @@ internal sealed class ScaleRows(IKeyValueStore store, int count)
         while (!work.IsCompleted);
         await work;
         return seconds;
+    }
+
+    private IEnumerable<int> NeighboursFrom(int first)
+    {
+        for (int number = first; number < count; number += Stride) yield return number;
     }
 
     private Task UseAsync(double putShare)
