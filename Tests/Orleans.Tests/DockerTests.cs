@@ -106,6 +106,8 @@ public sealed partial class DockerTests : IDisposable
             string[] gateways = ["--gateways", $"127.0.0.1:{gateway}"];
             Assert.Equal("OK\n", await RunOrdinaryAsync([.. kv, .. gateways, "put", "greeting", "hello"], data));
             Assert.Equal("hello\n", await RunOrdinaryAsync([.. kv, .. gateways, "get", "greeting"], data));
+            // Without RocksDB's library, a new store would keep its rows in memory.
+            Assert.True(File.Exists(Path.Combine(data, "silo-1", "rows", "CURRENT")));
             Assert.Contains("STOPSIGNAL SIGTERM", Dockerfile, StringComparison.Ordinal);
             await RunAsync("kill", ["-TERM", $"{running.Id}"], data);
             await running.WaitForExitAsync();

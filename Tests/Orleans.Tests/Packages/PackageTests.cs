@@ -58,6 +58,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     {
         Assert.Equal("", await feed.RunAsync("dotnet", feed.AssemblyOf("Alone"), "first"));
         Assert.Equal("first", await feed.RunAsync("dotnet", feed.AssemblyOf("Alone"), "second"));
+        // Without RocksDB's library, a new store would keep its rows in memory.
+        Assert.True(File.Exists(Path.Combine(feed.Folder, "embedded", "node-1", "rows", "CURRENT")));
     }
 
     [Fact]
@@ -73,7 +75,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         await feed.RunAsync("dotnet", feed.AssemblyOf("Caller"), $"127.0.0.1:{_seedPort}");
         string gateway = $"127.0.0.1:{_gatewayPort}";
         Assert.Equal("hello\n", await feed.RunAsync(feed.Tool, "--gateways", gateway, "get", "greeting"));
-        Assert.NotEmpty(Directory.GetFileSystemEntries(Path.Combine(feed.Folder, "data")));
+        Assert.True(File.Exists(Path.Combine(feed.Folder, "data", "store", "rows", "CURRENT")));
     }
 
     [Fact]
@@ -93,6 +95,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         [
             "prices.json", "silo.json", "silo.state", "store/lock", "store/store", "store/log/00000001.log",
             "seed/a~1/log/00000002.log.tmp", "store/snapshots/g1-r1-5-1-0000abcd.snap",
+            "store/rows/000012.sst", "store/rows/000013.log", "store/rows/CURRENT", "store/rows/MANIFEST-000009",
         ];
         foreach (string file in files.Select(name => Path.Combine(project, "data", name)))
         {
