@@ -18,7 +18,7 @@ internal static class NeighbourRead
         List<(ColumnFamily Family, byte[] Key)> keys, SavedRows saved, RowCache cache, CacheTicket ticket)
     {
         keys.Sort(static (one, other) => one.Family != other.Family
-            ? one.Family - other.Family
+            ? (int)one.Family - (int)other.Family
             : one.Key.AsSpan().SequenceCompareTo(other.Key));
         ColumnFamily family = keys[0].Family;
         int last = keys.FindLastIndex(key => key.Family == family), seeks = 1;

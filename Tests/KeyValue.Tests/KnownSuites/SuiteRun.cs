@@ -197,7 +197,9 @@ internal sealed class SuiteRun
             $"too few frames were dropped: {done}");
         Assert.True(_options.LogLimitBytes is null || _snapshots >= 2 * rounds * _options.Nodes,
             $"too few snapshots: {done}");
-        Assert.True(_options.LogLimitBytes is null || !_options.HasPartitions || _wire.Of<SnapshotChunk>() >= rounds,
+        // With rows on disk, a leader keeps more of its log, so fewer followers need a snapshot.
+        int chunks = _cluster.Nodes.Values.Any(node => node.States.Engine is not null) ? 1 : rounds;
+        Assert.True(_options.LogLimitBytes is null || !_options.HasPartitions || _wire.Of<SnapshotChunk>() >= chunks,
             $"no snapshot was sent: {done}");
     }
 

@@ -33,7 +33,9 @@ public sealed class FullDiskTests
         for (int round = 0; round < 2; round++)
         {
             int count = Fill();
-            Assert.InRange(count * Value.Length, DiskBytes / 3, DiskBytes / 2);
+            // An engine also needs room to merge its files.
+            int parts = _cluster.Nodes[Small].States.Engine is null ? 3 : 4;
+            Assert.InRange(count * Value.Length, DiskBytes / parts, DiskBytes / 2);
             Assert.Contains("nearly full", _cluster.Nodes[Small].GetStatus().Problem);
             Assert.Equal((Value, null), (_cluster.Get(_client, KeyOf(0)), _cluster.Get(_client, KeyOf(count))));
             for (int i = 0; i < count; i++) _cluster.Run(() => _client.DeleteAsync(KeyOf(i)));
