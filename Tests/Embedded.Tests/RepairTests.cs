@@ -45,7 +45,8 @@ public sealed class RepairTests : IAsyncLifetime
         Assert.Equal("OK\nnew\nkept\n", await RunAsync("kill node-3\nget a\nget b"));
         Assert.Matches(@"^(health node-[12] version=\d\S+ disk_free_bytes=\d+ disk_reserve_bytes=\d+ " +
             @"slowest_flush_ms=\d+\.\d clock_offset_ms=0 certificate_end=" +
-            @"( memory_limit_bytes=\d+ memory_room_bytes=\d+)?\n){2}$", await RunAsync("status --health"));
+            @"( memory_limit_bytes=\d+ memory_room_bytes=\d+)? engine_disk_bytes=\d+ cache_bytes=\d+ " +
+            @"cache_hits=\d+ cache_misses=\d+ slows_writes=no\n){2}$", await RunAsync("status --health"));
     }
 
     private string FolderOf(string node) => Path.Combine(_temporary.Directory, node);
