@@ -21,11 +21,21 @@ internal sealed partial class FaultInjector
     private Moment? _moment;
 
     /// <summary>A planned crash that happens when the victim next sends a given type of Raft message.</summary>
-    private sealed record Moment(Fault Fault, NodeName Victim, Type Promise, CrashLoss Loss, bool HasCome = false);
+    /// <param name="Promise">Null if it happens when the victim's engine has written its next batch.</param>
+    private sealed record Moment(Fault Fault, NodeName Victim, Type? Promise, CrashLoss Loss, bool HasCome = false)
+    {
+        public long Batches { get; init; }
+    }
 
     private bool CrashOne(Fault fault, Random random, CrashLoss loss)
     {
         if (PickUp(random) is not { } victim) return false;
+        if (_cluster.Nodes[victim].States.Engine is not null && random.Next(3) == 0)
+        {
+            Note(fault, $"{victim} will die when its engine has written the next batch");
+            _moment = new Moment(fault, victim, Promise: null, loss) { Batches = _cluster.EngineOf(victim).Batches };
+            return false;
+        }
         if (loss == CrashLoss.Nothing || random.Next(2) == 0)
         {
             Crash(fault, victim, loss);
@@ -63,7 +73,9 @@ internal sealed partial class FaultInjector
 
     private void CrashAtMoment()
     {
-        if (_moment is not { HasCome: true } moment) return;
+        if (_moment is not { } moment
+            || !(moment.Promise is null ? _cluster.EngineOf(moment.Victim).Batches > moment.Batches : moment.HasCome))
+            return;
         _moment = null;
         if (_cluster.Nodes.ContainsKey(moment.Victim) && moment.Victim != Lost)
         {

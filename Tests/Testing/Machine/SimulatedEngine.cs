@@ -18,6 +18,9 @@ public sealed class SimulatedEngine : DiskEngine
     /// <summary>How many pieces of work the engine was given.</summary>
     internal long Requests { get; set; }
 
+    /// <summary>How many batches it has written.</summary>
+    internal long Batches { get; set; }
+
     internal override string? WhyUnusable(IDisk disk) => null;
 
     internal override async Task<IRowEngine> OpenAsync(IDisk disk, long writeBufferBytes) =>

@@ -59,6 +59,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
             await _file.CompactAsync();
             RequireOpen();
             await _file.AppendAsync((SimulatedBatch)batch, isDurable);
+            _kind.Batches++;
         }
         catch (DiskException failure) when (failure.Failure != DiskFailure.Full)
         {
