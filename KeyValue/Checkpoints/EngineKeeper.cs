@@ -112,10 +112,14 @@ internal sealed partial class EngineKeeper(
     private async Task RenewAsync()
     {
         await access.Engine.DisposeAsync();
+        if (setup.Target == StoreEngine.Memory && (await setup.Disk.ListAsync("")).Contains(DiskEngine.MarkFile))
+            await setup.Disk.DeleteAsync(DiskEngine.MarkFile);
         await setup.Kind.DeleteAsync(setup.Disk);
         if (setup.Target == StoreEngine.Disk)
         {
             access.Engine = await setup.OpenAsync();
+            // An installation that began meanwhile would read from the old engine.
+            access.Spaces.EndLeases();
             LogRenewed(logger, name);
             return;
         }

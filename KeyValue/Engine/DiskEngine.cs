@@ -12,6 +12,9 @@ public abstract class DiskEngine
     /// <summary>The engine's entry in a data directory. It exists only once it is complete.</summary>
     internal const string Folder = "rows";
 
+    /// <summary>An empty file which says that the rows belong on disk, also while their folder is missing.</summary>
+    internal const string MarkFile = "rows.used";
+
     /// <summary>The name of <see cref="Folder"/> while it is created or deleted.</summary>
     internal const string TemporaryFolder = "rows.tmp";
 

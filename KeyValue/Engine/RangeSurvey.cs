@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 /// What a range of rows on disk holds. A worker reads this before the range is removed, so that the replica's turn need
 /// not. It is kept up to date while the earlier commands of the same entry are applied.
 /// </summary>
-internal sealed class RangeSurvey(ColumnFamily family, KeyRange range)
+internal sealed class RangeSurvey(ColumnFamily family, KeyRange range, int mostListed = 0)
 {
     public RowTotals Totals { get; private set; }
 
@@ -17,7 +17,7 @@ internal sealed class RangeSurvey(ColumnFamily family, KeyRange range)
 
     public static RangeSurvey Read(IRowView view, ColumnFamily family, KeyRange range, int mostListed)
     {
-        var survey = new RangeSurvey(family, range) { Rows = new(BytesComparer.Instance) };
+        var survey = new RangeSurvey(family, range, mostListed) { Rows = new(BytesComparer.Instance) };
         using IRowCursor cursor = view.Cursor(family);
         bool found = cursor.SeekAtOrAfter(range.Start.Span);
         for (; found && range.Contains(cursor.Key.Span); found = cursor.MoveNext())
@@ -41,5 +41,7 @@ internal sealed class RangeSurvey(ColumnFamily family, KeyRange range)
         Totals += row - old;
         if (row.Count == 0) Rows?.Remove(key.ToArray());
         else Rows?[key.ToArray()] = row;
+        // The removal may have been refused, so the list must not grow for ever.
+        if (Rows?.Count > 2 * Math.Max(mostListed, 1000)) Rows = null;
     }
 }

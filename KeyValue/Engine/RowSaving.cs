@@ -120,7 +120,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
         if (access.Faults.Has(FaultPoint.EmptyRangeDeleted))
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
-        bool mayHaveDeadlines = !areNew && old is not null && old.Earliest[(int)family] != long.MaxValue;
+        // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
+        bool mayHaveDeadlines = !areNew && old is not null
+            && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
         OrderedMapCursor? cursor = changes[(int)family]?.Cursor();
         for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
         {
@@ -174,7 +176,8 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     {
         if (!old!.Clip.Contains(family, key)) return 0;
         _value.Clear();
-        if (!access.Cache.TryGet(old.CacheOwner + (int)family, key, _value)) old.Get(family, key, _value);
+        if (old.Source != target || !access.Cache.TryGet(old.CacheOwner + (int)family, key, _value))
+            old.Get(family, key, _value);
         if (_value.Length == 0) return 0;
         EngineFormat.ReadRowValue(_value.Written, out RowHeader header);
         return header.DeadlineMilliseconds;

@@ -157,6 +157,12 @@ internal sealed class SpaceCatalog(FaultPoints faults)
         }
     }
 
+    public void EndLeases()
+    {
+        lock (_lock)
+            foreach (List<RowSpace> spaces in _groups.Values) spaces.ForEach(EndLease);
+    }
+
     public void Release(SpaceLease lease)
     {
         lock (_lock)

@@ -16,7 +16,7 @@ internal static partial class EngineChoice
         if (storage is not NodeStorage { Disk: var disk }) return files;
 
         IReadOnlyList<string> names = await disk.ListAsync("");
-        bool hasEngine = names.Contains(DiskEngine.Folder);
+        bool isMarked = names.Contains(DiskEngine.MarkFile), hasEngine = isMarked || names.Contains(DiskEngine.Folder);
         StoreEngine target = Choose(options, disk, hasEngine, isNew: storage.Formation is null);
         if (!hasEngine && target == StoreEngine.Memory)
         {
@@ -36,9 +36,24 @@ internal static partial class EngineChoice
         var setup = new EngineSetup(
             options.DiskEngine!, disk, target, budget.WriteBufferBytes, options.RowCacheBytes ?? rows, blocks);
         EngineAccess access = await EngineKeeper.OpenAsync(setup, storage, files.Owners, options.Faults);
+        if (!isMarked) await MarkAsync(disk, access);
         if (hasEngine != (target == StoreEngine.Disk) && storage.Formation is not null)
             LogConverting(options.Logger, options.Name, target);
         return new DiskStates(files, new EngineKeeper(access, setup, storage, options.Name, options.Logger), target);
+    }
+
+    private static async Task MarkAsync(IDisk disk, EngineAccess access)
+    {
+        try
+        {
+            await (await disk.OpenAsync(DiskEngine.MarkFile, create: true)).DisposeAsync();
+            await disk.FlushDirectoryAsync("");
+        }
+        catch
+        {
+            await access.Engine.DisposeAsync();
+            throw;
+        }
     }
 
     private static StoreEngine Choose(StoreNodeOptions options, IDisk disk, bool hasEngine, bool isNew)

@@ -15,8 +15,9 @@ internal sealed class RowFetcher(Replica replica)
 
     public bool IsIdle => !_isFetching && _reads == 0;
 
-    /// <summary>Whether committed entries wait for their rows, or have only just got them.</summary>
-    public bool HoldsEntries => _isFetching || _asked > replica.Core.LastApplied;
+    /// <summary>Whether committed entries may have been waiting for their rows since an earlier turn.</summary>
+    public bool HoldsEntries =>
+        replica.State.Rows.OnDisk is not null && replica.Core.LastApplied < replica.Core.CommitIndex;
 
     /// <summary>Returns the first of the next committed entries that can be applied now.</summary>
     public ReadOnlyMemory<LogEntry> TakeReady(ReadOnlyMemory<LogEntry> entries)

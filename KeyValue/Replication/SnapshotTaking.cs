@@ -111,7 +111,7 @@ internal sealed class SnapshotTaking
     {
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
         KeepsLog = _isOnDisk && _replica.Snapshots.Sender.HasSentLately
-            && bytes < _replica.Host.Memory.LogLimitBytes / 4;
+            && bytes < _replica.Host.Memory.LogLimitBytes / 2;
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);
         _notedLogBytes = bytes;

@@ -56,5 +56,5 @@ internal static class DataDirectory
 
     private static bool IsOurs(string name) =>
         name is LockFile or IdentityFile or IdentityFile + TemporarySuffix or LogDirectory or SnapshotDirectory
-            or RowDirectory or RowDirectory + TemporarySuffix;
+            or RowDirectory or RowDirectory + TemporarySuffix or RowDirectory + ".used";
 }

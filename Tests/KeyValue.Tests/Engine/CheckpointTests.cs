@@ -158,6 +158,24 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public void A_row_whose_deadline_was_removed_stays_after_a_split_during_a_checkpoint()
+    {
+        var stage = new EngineStage(nodes: 1);
+        (StoreCluster cluster, NodeName node) = (stage.Cluster, stage.FirstNode);
+        stage.Put("a", "1");
+        stage.Checkpoint(node);
+        cluster.Run(() => stage.Client.Transaction().Put("x", "brief", Seconds(9)).Put("y", "1", Seconds(8)).CommitAsync());
+        cluster.Disks[node].HangFlushes("snapshots");
+        stage.BeginCheckpoint(node);
+        cluster.RunFor(Seconds(0.1));
+        stage.Put("x", "lasting");
+        cluster.Run(() => cluster.ReplicaOn(node).SplitAsync("m"u8.ToArray(), new GroupId(2)));
+        cluster.Disks[node].ReleaseFlushes();
+        cluster.RunFor(Seconds(12));
+        Assert.Equal(("lasting", null), (cluster.Get(stage.Client, "x"), cluster.Get(stage.Client, "y")));
+    }
+
+    [Fact]
     public void A_stalled_checkpoint_causes_no_election()
     {
         var stage = new EngineStage(nodes: 3, _faults);

@@ -80,8 +80,10 @@ public sealed class EngineDamageTests
         ReplicaId old = Cluster.ReplicaOn(node).Id;
         Cluster.CrashNode(node);
         Cluster.Disks[node].Remove("rows");
+        _stage.Engine = null;
         Cluster.StartNode(node);
         WaitForSuccessor(node, old);
+        Assert.NotNull(Cluster.ReplicaOn(node).State.Rows.OnDisk);
     }
 
     private void WaitForSuccessor(NodeName node, ReplicaId old)

@@ -33,6 +33,7 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
         Assert.True((await store.Transaction().Put("a", large).Put("z", "2").CommitAsync()).Committed);
         Assert.Equal(large, (await store.ReadAsync("a"))?.Text);
         Assert.Equal("2", (await store.ReadAsync("z"))?.Text);
+        Assert.Equal(1, await store.DeleteRangeAsync(KeyRange.Prefix("z")));
     }
 
     [Fact]
