@@ -117,7 +117,7 @@ public sealed class LateCommitTests
         await WaitUntilGoneAsync(silo, grain);
     }
 
-    private static Task WaitUntilGoneAsync(IHost silo, IGrain grain) => RaftTestCluster.WaitAsync(
+    private static Task<TimeSpan> WaitUntilGoneAsync(IHost silo, IGrain grain) => RaftTestCluster.WaitAsync(
         "the activation is gone", async () =>
             await silo.Services.GetServices<RaftGrainDirectory>().First().Lookup(grain.GetGrainId()) is null);
 }

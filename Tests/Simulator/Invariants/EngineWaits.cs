@@ -36,7 +36,7 @@ internal sealed class EngineWaits(StoreCluster cluster, Action<string> violated)
         seen.At = now;
 
         bool isSaving = replica.Snapshots.Taking.IsUnderWay;
-        if (!isSaving || core.Role != Role.Leader || core.IsSilent || core.Configuration.Members.Count() == 1)
+        if (!isSaving || core.Role != Role.Leader || core.IsSilent || core.Configuration.Members.Count == 1)
             seen.MuteSince = now;
         if (now - seen.MuteSince > LongestSilence)
             violated($"{node} leads {replica.Group}, but sends no heartbeat while it waits for its engine");
