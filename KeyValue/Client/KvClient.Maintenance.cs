@@ -17,4 +17,8 @@ public sealed partial class KvClient
         await LoadRoutesAsync(deadline, token);
         await RequireLevelAsync(what, deadline, token);
     }
+
+    /// <exception cref="UpgradeNeededException">The cluster has not reached <see cref="FeatureLevel.Ranges"/>.</exception>
+    internal Task RequireNewestLevelAsync(string what, CancellationToken token) =>
+        PrepareRangeAsync(what, KeyRange.All, ColumnFamily.Default, token);
 }

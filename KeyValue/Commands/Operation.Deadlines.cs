@@ -7,7 +7,7 @@ public static partial class Operation
     /// <param name="operation">Well formed.</param>
     internal static bool MaySetDeadline(ReadOnlySpan<byte> operation, StoreLimits limits)
     {
-        if (!HasContent(KindOf(operation))) return KindOf(operation) == OperationKind.Load;
+        if (!HasContent(KindOf(operation))) return IsLoad(KindOf(operation));
         ParsedOperation transaction = ParsedOperation.Parse(operation, limits, out _);
         ParsedOperation write = default;
         var writes = new ByteReader(transaction.Writes);

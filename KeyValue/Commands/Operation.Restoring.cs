@@ -6,6 +6,11 @@ public static partial class Operation
     /// <summary>The highest version to which a restore may raise a group. It leaves room for later writes.</summary>
     internal const long MaxBaseVersion = long.MaxValue / 2;
 
+    /// <summary>More versions than the loads of one restore take in one group.</summary>
+    internal const long RestoreVersions = 1 << 24;
+
+    internal static bool IsLoad(OperationKind? kind) => kind is OperationKind.Load or OperationKind.LoadUnlessEnded;
+
     /// <inheritdoc cref="OperationKind.RaiseVersions"/>
     /// <param name="range">The group must own all of it.</param>
     internal static byte[] RaiseVersions(long baseVersion, KeyRange range)
@@ -23,10 +28,11 @@ public static partial class Operation
     /// is not overwritten.
     /// </param>
     /// <param name="scratch">A buffer to work in.</param>
-    internal static byte[] Load(long baseVersion, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch)
+    internal static byte[] Load(
+        long baseVersion, ReadOnlySpan<BackupRow> rows, ByteBuffer scratch, OperationKind kind = OperationKind.Load)
     {
         scratch.Clear();
-        scratch.Byte((byte)OperationKind.Load);
+        scratch.Byte((byte)kind);
         scratch.Varint((ulong)baseVersion);
         foreach (ref readonly BackupRow row in rows) row.Write(scratch);
         return scratch.ToArray();

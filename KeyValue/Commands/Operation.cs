@@ -85,6 +85,12 @@ public enum OperationKind : byte
     /// Removes all rows of a range, which the group must own. It needs <see cref="FeatureLevel.Ranges"/>.
     /// </summary>
     DeleteRange = 24,
+
+    /// <summary>
+    /// Like <see cref="Load"/>, but without effect once the group's versions have passed the base version by
+    /// <see cref="Operation.RestoreVersions"/>. It needs <see cref="FeatureLevel.Ranges"/>.
+    /// </summary>
+    LoadUnlessEnded = 25,
 }
 
 /// <summary>
@@ -95,7 +101,7 @@ public enum OperationKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Operation
 {
-    internal const OperationKind LastKind = OperationKind.DeleteRange;
+    internal const OperationKind LastKind = OperationKind.LoadUnlessEnded;
     internal const byte HasExpected = 1;
     internal const byte HasReplacement = 2;
 
@@ -201,7 +207,7 @@ public static partial class Operation
     /// <summary>The <see cref="FeatureLevel"/> that a group needs for an operation.</summary>
     internal static int LevelOf(OperationKind? kind) => kind switch
     {
-        OperationKind.DeleteRange => FeatureLevel.Ranges,
+        OperationKind.DeleteRange or OperationKind.LoadUnlessEnded => FeatureLevel.Ranges,
         >= OperationKind.Transaction => FeatureLevel.Versions,
         _ => 0,
     };

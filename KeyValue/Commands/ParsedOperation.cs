@@ -100,7 +100,8 @@ internal ref partial struct ParsedOperation
                 ReadMerge(ref reader, ref operation),
             OperationKind.Transaction => ReadTransaction(ref reader, limits, ref operation),
             OperationKind.Note => ReplicaNote.TryRead(ref reader, out _) ? AnswerStatus.Ok : AnswerStatus.Malformed,
-            OperationKind.Load or OperationKind.RaiseVersions => ReadRestoring(ref reader, limits, ref operation),
+            OperationKind.Load or OperationKind.LoadUnlessEnded or OperationKind.RaiseVersions =>
+                ReadRestoring(ref reader, limits, ref operation),
             OperationKind.DeleteRange => ReadRange(ref reader, limits, ref operation),
             OperationKind.Expire => ReadExpire(ref reader, ref operation),
             >= OperationKind.Prepare and <= OperationKind.Resolve => ReadStep(ref reader, limits, ref operation),

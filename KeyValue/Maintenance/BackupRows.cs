@@ -32,10 +32,12 @@ public static class BackupRows
     public static IAsyncEnumerable<BackupRow> Age(IAsyncEnumerable<BackupRow> rows, TimeSpan time)
     {
         long passed = Math.Max(0, (long)time.TotalMilliseconds);
-        return rows.Select(row => row.TimeToLiveMilliseconds == 0
-            ? row
-            : row with { TimeToLiveMilliseconds = Math.Max(1, row.TimeToLiveMilliseconds - passed) });
+        return rows.Select(row => Age(row, passed));
     }
+
+    internal static BackupRow Age(in BackupRow row, long milliseconds) => row.TimeToLiveMilliseconds == 0
+        ? row
+        : row with { TimeToLiveMilliseconds = Math.Max(1, row.TimeToLiveMilliseconds - milliseconds) };
 
     /// <summary>Groups rows into pages. A page has few rows, because a single row can be megabytes in size.</summary>
     public static IAsyncEnumerable<ArraySegment<BackupRow>> InPages(IAsyncEnumerable<BackupRow> rows) =>

@@ -38,6 +38,12 @@ public sealed class ClusterImage : IAsyncDisposable
             null, KeepPeriod, KeepPeriod);
     }
 
+    /// <summary>Names the image in <see cref="FindChangesAsync"/> of a later one.</summary>
+    public ulong Id => _id;
+
+    /// <summary>Whether groups keep their images after they were read, so that tests can read them again.</summary>
+    internal bool IsReadAgain { get; set; }
+
     /// <summary>When the image was taken, by the client's clock.</summary>
     public DateTimeOffset Moment { get; }
 
@@ -76,29 +82,47 @@ public sealed class ClusterImage : IAsyncDisposable
 
     /// <summary>Reads all rows, by key and then by family. Call it only once.</summary>
     /// <exception cref="UnavailableException">A group does not answer, or has lost its image.</exception>
-    public async IAsyncEnumerable<BackupRow> ReadAsync(
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken = default) =>
+        ReadGroupsAsync(earlier: 0, _ => MaintenanceStep.Read, cancellationToken);
+
+    /// <summary>Asks the groups what has changed since an earlier image; null if the nodes are too old for that.
+    /// </summary>
+    /// <exception cref="UnavailableException">A group does not answer, or has lost its image.</exception>
+    public async Task<ClusterChanges?> FindChangesAsync(ulong earlier, CancellationToken cancellationToken = default)
+    {
+        if (_client.Ranges!.Level < FeatureLevel.Ranges) return null;
+        var request = new MaintenanceRequest(MaintenanceStep.DescribeChanges, _id) { Earlier = earlier };
+        List<ChangeSummary> groups = await MaintenanceCalls.ForEachAsync(_images.Select(image => image.Descriptor.Group),
+            async group => ChangeSummary.Decode((await ReadPageAsync(group, request, cancellationToken)).Span));
+        return new ClusterChanges(this, earlier, _images.Select(image => image.Descriptor), groups);
+    }
+
+    /// <param name="stepOf">How to read the group with a given number; null to leave it out.</param>
+    internal async IAsyncEnumerable<BackupRow> ReadGroupsAsync(
+        ulong earlier, Func<int, MaintenanceStep?> stepOf, [EnumeratorCancellation] CancellationToken token)
     {
         // A transaction's commit record is kept until all its parts are finished. So if no group's image has a commit
         // record for a prepared part, that transaction had not committed.
         HashSet<TransactionId> committed = [.. _images.SelectMany(image => image.Committed)];
         List<BackupRow> rows = [];
         List<Task> drops = [];
-        foreach (ImageSummary image in _images)
+        foreach ((int number, ImageSummary image) in _images.Index())
         {
             GroupId group = image.Descriptor.Group;
-            var read = new MaintenanceRequest(MaintenanceStep.Read, _id)
+            MaintenanceRequest? read = stepOf(number) is not { } step ? null : new MaintenanceRequest(step, _id)
             {
                 Committed = [.. image.Prepared.Where(committed.Contains)],
+                Earlier = earlier,
             };
-            Task<ReadOnlyMemory<byte>> next = ReadPageAsync(group, read, cancellationToken);
-            while (await next is { IsEmpty: false } page)
+            Task<ReadOnlyMemory<byte>>? next = read is null ? null : ReadPageAsync(group, read, token);
+            while (next is not null && await next is { IsEmpty: false } page)
             {
                 rows.Clear();
                 while (!page.IsEmpty) rows.Add(BackupRow.Take(ref page));
-                next = ReadPageAsync(group, read with { After = (rows[^1].Key, rows[^1].Family) }, cancellationToken);
+                next = ReadPageAsync(group, read! with { After = new(rows[^1].Key, rows[^1].Family) }, token);
                 foreach (BackupRow row in rows) yield return row;
             }
+            if (IsReadAgain) continue;
             _readGroups++;
             drops.Add(_client.TellAsync([group], new MaintenanceRequest(MaintenanceStep.Drop, _id)));
         }

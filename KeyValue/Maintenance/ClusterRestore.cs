@@ -8,7 +8,8 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterRestore(KvClient client, IBackup backup)
 {
-    private readonly RestoreSplits _splits = new(client);
+    private RestoreSplits _splits = new(client);
+    private long? _rows;
 
     /// <summary>The key of a row that exists only while a restore is unfinished. It holds the backup's name.</summary>
     public static ReadOnlyMemory<byte> MarkerKey { get; } = "~orleans/restore"u8.ToArray();
@@ -29,10 +30,43 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <exception cref="AdministrationRefusedException">The cluster has other data.</exception>
     public async Task<long> RunAsync(Action<long, long>? progress = null, CancellationToken cancellationToken = default)
     {
-        long total = await CheckBackupAsync(cancellationToken), done = 0;
+        long total = await CheckBackupAsync(cancellationToken);
         long baseVersion = await client.GetAsync(MarkerKey, default, cancellationToken) is { } marker
             ? BaseVersionOf(marker)
             : await BeginAsync(cancellationToken);
+        await LoadAsync(baseVersion, OperationKind.Load, progress, cancellationToken);
+        await client.DeleteAsync(MarkerKey, default, cancellationToken);
+        return total;
+    }
+
+    /// <summary>Checks the whole backup for <see cref="FillAsync"/>, and chooses its base version.</summary>
+    /// <exception cref="UpgradeNeededException">The cluster keeps the formats of an older version.</exception>
+    public async Task<long> PrepareAsync(CancellationToken cancellationToken)
+    {
+        await client.RequireNewestLevelAsync("A restore at the start", cancellationToken);
+        await CheckBackupAsync(cancellationToken);
+        return Math.Max(VersionOfNow(), backup.HighestVersion);
+    }
+
+    /// <summary>
+    /// Restores into a cluster that nobody else uses yet. Several callers may do that at once, with the same base
+    /// version. Once one has returned, the others change nothing any more.
+    /// </summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public async Task<long> FillAsync(
+        long baseVersion, Action<long, long>? progress, CancellationToken cancellationToken)
+    {
+        long total = _rows ?? await CheckBackupAsync(cancellationToken);
+        await RaiseVersionsAsync(baseVersion, cancellationToken);
+        await LoadAsync(baseVersion, OperationKind.LoadUnlessEnded, progress, cancellationToken);
+        await RaiseVersionsAsync(baseVersion + Operation.RestoreVersions, cancellationToken);
+        return total;
+    }
+
+    private async Task LoadAsync(
+        long baseVersion, OperationKind kind, Action<long, long>? progress, CancellationToken cancellationToken)
+    {
+        (long total, long done) = (_rows!.Value, 0);
         HasBegun = true;
         // Take an image of the existing rows, to compare with the backup; an empty cluster needs none. Do this before
         // starting the splits, because an image cannot be taken while groups are splitting.
@@ -47,24 +81,36 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         if (present is not null)
             pages = BackupRows.InPages(BackupRows.Changes(
                 present.ReadAsync(cancellationToken).Where(IsData), pages.SelectMany(page => page)));
-        await using var loader = new RowLoader(client, baseVersion, cancellationToken);
+        await using var loader = new RowLoader(client, baseVersion, cancellationToken) { Kind = kind };
         await Tasks.AwaitAllAsync([_splits.RunAsync(cancellationToken), loader.LoadAsync(pages)]);
         MetNewerRows = loader.MetNewerRows;
-        await client.DeleteAsync(MarkerKey, default, cancellationToken);
-        return total;
+    }
+
+    private async Task RaiseVersionsAsync(long version, CancellationToken token)
+    {
+        await using var loader = new RowLoader(client, version, token);
+        await loader.RaiseVersionsAsync();
     }
 
     /// <summary>
+    /// The old cluster may have issued versions, used as ETags and fencing tokens, after the backup was taken. A group
+    /// uses less than one version per microsecond, so the current Unix time in microseconds exceeds them all.
+    /// </summary>
+    private long VersionOfNow() =>
+        (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+
+    /// <summary>
     /// Whether a row is application data. Grain directory entries, locks and leader elections are not, because they
-    /// belong to running processes, and neither is the restore marker. A restore does not copy such rows from the
-    /// backup or change them in the new cluster.
+    /// belong to running processes, and neither are the restore marker and the records of the store's own backups.
+    /// A restore does not copy such rows from the backup or change them in the new cluster.
     /// </summary>
     private static bool IsData(BackupRow row)
     {
         ReadOnlySpan<byte> key = row.Key.Span;
         return key[0] != '~' || row.Family != ColumnFamily.Default
             || !(key.StartsWith("~orleans/directory/"u8) || key.StartsWith("~orleans/locks/"u8)
-                || key.StartsWith("~orleans/leaders/"u8) || key.SequenceEqual(MarkerKey.Span));
+                || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/backup/"u8)
+                || key.SequenceEqual(MarkerKey.Span));
     }
 
     /// <summary>
@@ -81,6 +127,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             throw new AdministrationRefusedException("The backup's versions are out of range; nothing was written.");
         StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
+        _splits = new RestoreSplits(client);
         await foreach (ArraySegment<BackupRow> page in ReadDataAsync(token))
         {
             foreach (ref readonly BackupRow row in page.AsSpan())
@@ -90,6 +137,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             }
             rows += page.Count;
         }
+        _rows = rows;
         return rows;
     }
 
@@ -97,11 +145,9 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <returns>The base version: all later writes get a higher version.</returns>
     private async Task<long> BeginAsync(CancellationToken token)
     {
-        // The old cluster may have issued versions, used as ETags and fencing tokens, after the backup was taken. A
-        // group uses less than one version per microsecond, so the current Unix time in microseconds exceeds them all.
-        long now = (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        long baseVersion = Math.Max(Math.Max(now, backup.HighestVersion), await RequireNoOtherDataAsync(token));
-        await using (var loader = new RowLoader(client, baseVersion, token)) await loader.RaiseVersionsAsync();
+        long baseVersion =
+            Math.Max(Math.Max(VersionOfNow(), backup.HighestVersion), await RequireNoOtherDataAsync(token));
+        await RaiseVersionsAsync(baseVersion, token);
         // Check again: a row written between the first check and the raising of versions is below the base version, so
         // the restore would overwrite it.
         await RequireNoOtherDataAsync(token);

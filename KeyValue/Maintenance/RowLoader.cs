@@ -30,6 +30,8 @@ internal sealed class RowLoader(KvClient client, long baseVersion, CancellationT
     // Updated without a lock, on any thread, when a load finishes. A lost update is harmless.
     private volatile int _mostUnderWay = 1;
 
+    public OperationKind Kind { get; init; } = OperationKind.Load;
+
     /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
     public bool MetNewerRows { get; private set; }
 
@@ -101,7 +103,8 @@ internal sealed class RowLoader(KvClient client, long baseVersion, CancellationT
         {
             GroupDescriptor owner = lane.Client.Ranges!.Find(lane.Rows[0].Key.Span);
             int count = 1 + lane.Rows.FindLastIndex(row => owner.Contains(row.Key.Span));
-            byte[] load = Operation.Load(baseVersion, CollectionsMarshal.AsSpan(lane.Rows)[..count], lane.Scratch);
+            byte[] load =
+                Operation.Load(baseVersion, CollectionsMarshal.AsSpan(lane.Rows)[..count], lane.Scratch, Kind);
             if (!await TrySendAsync(lane.Client, owner.Group, load, deadline)) continue;
             lane.Rows.RemoveRange(0, count);
             deadline = lane.Client.NextDeadline();

@@ -7,6 +7,7 @@ internal sealed partial class OwnReplicas
     private readonly DamageReports _damageReports = new(node);
     private bool _wasTroubled;
     private long _logBytes;
+    private long _changedKeyBytes;
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
@@ -20,6 +21,12 @@ internal sealed partial class OwnReplicas
     public long LogBytesShare => node.Space.Memory.LogLimitBytes / Math.Max(1, _open.Count);
 
     public void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
+
+    public void NoteChangedKeyBytes(long change) => Interlocked.Add(ref _changedKeyBytes, change);
+
+    /// <summary>Changed keys may take a quarter of the memory that logs may.</summary>
+    public bool KeepsTooManyKeys(long ownBytes) =>
+        4 * Interlocked.Read(ref _changedKeyBytes) > node.Space.Memory.LogLimitBytes && 4 * ownBytes > LogBytesShare;
 
     /// <summary>Ticks the replicas that are awake or whose alarm is due. One caller at a time.</summary>
     /// <param name="isTroubled">

@@ -32,6 +32,10 @@ public sealed partial class StoreNode : IReplicaHost
 
     long IReplicaHost.LogBytesShare => _replicas.LogBytesShare;
 
+    void IReplicaHost.NoteChangedKeyBytes(long change) => _replicas.NoteChangedKeyBytes(change);
+
+    bool IReplicaHost.KeepsTooManyKeys(long ownBytes) => _replicas.KeepsTooManyKeys(ownBytes);
+
     bool IReplicaHost.SchedulesSnapshots => Space.Disk.SchedulesSnapshots;
 
     string? IReplicaHost.WhyNoSpace(GroupDescriptor group, bool usesReserve) =>

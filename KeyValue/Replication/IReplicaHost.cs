@@ -94,6 +94,12 @@ internal interface IReplicaHost
 
     void NoteLogBytes(long change);
 
+    void NoteChangedKeyBytes(long change);
+
+    /// <summary>Whether the node's <see cref="ChangedKeys"/> exceed their limit, and this many bytes are more than one
+    /// replica's share.</summary>
+    bool KeepsTooManyKeys(long ownBytes);
+
     /// <summary>Called when a replica opens, stops needing ticks, or needs them again.</summary>
     void NoteAsleep(Replica replica);
 

@@ -18,7 +18,8 @@ internal sealed class PinnedImages(Replica replica)
 
     public void Pin(ulong id)
     {
-        if (!Contains(id)) _images.Add(id, new Image(replica.State.Snapshot(), new TurnTimer(replica)));
+        if (!Contains(id))
+            _images.Add(id, new Image(replica.State.Snapshot(), replica.Maintenance.Changed.Mark(id), new(replica)));
         Keep(id);
     }
 
@@ -38,35 +39,62 @@ internal sealed class PinnedImages(Replica replica)
 
     public byte[] Describe(ulong id) => ImageSummary.Of(_images[id].State).Encode();
 
-    public ReadOnlyMemory<byte> Read(MaintenanceRequest request) =>
-        ImagePage.Read(Settle(request).Settled!, request.After.Key.Span, request.After.Family);
+    public byte[] DescribeChanges(MaintenanceRequest request)
+    {
+        long bytes = _images[request.Id].State.Rows.KeyValueBytes;
+        return (FindChanges(request)?.Summarize(bytes) ?? new ChangeSummary(bytes, null, 0, [])).Encode();
+    }
+
+    /// <summary>Whether a request for rows can be answered. A new leader may not know the changes.</summary>
+    public bool CanRead(MaintenanceRequest request) => Contains(request.Id) && request.Step switch
+    {
+        MaintenanceStep.Read => true,
+        MaintenanceStep.ReadChanges => FindChanges(request) is not null,
+        _ => false,
+    };
+
+    public ReadOnlyMemory<byte> Read(MaintenanceRequest request) => PrepareRead(request)();
 
     /// <summary>Like <see cref="Read"/>, on a worker. The result is null if the rows could not be read.</summary>
     public Task<ReadOnlyMemory<byte>?> ReadAsync(MaintenanceRequest request, IRowsOnDisk disk)
     {
-        Image image = Settle(request);
+        (Image image, Func<ReadOnlyMemory<byte>> read) = (_images[request.Id], PrepareRead(request));
         image.Users++;
         return ReadAndReleaseAsync();
 
         async Task<ReadOnlyMemory<byte>?> ReadAndReleaseAsync()
         {
-            ReadOnlyMemory<byte>? page = await replica.TryReadAsync<ReadOnlyMemory<byte>?>(
-                disk, () => ImagePage.Read(image.Settled!, request.After.Key.Span, request.After.Family));
+            ReadOnlyMemory<byte>? page = await replica.TryReadAsync<ReadOnlyMemory<byte>?>(disk, () => read());
             replica.Post(new ContinuationInput(_ => image.Release(), evenIfStopped: true));
             return page;
         }
     }
 
-    private Image Settle(MaintenanceRequest request)
+    /// <summary>Returns the reading of a page, which any thread may carry out.</summary>
+    private Func<ReadOnlyMemory<byte>> PrepareRead(MaintenanceRequest request)
     {
         Image image = _images[request.Id];
         // Every read of an image lists the same committed transactions, so their writes need to be applied only once.
-        image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults) ?? image.State;
-        return image;
+        GroupStateSnapshot rows =
+            image.Settled ??= GroupState.Settle(image.State, request.Committed, replica.Faults) ?? image.State;
+        ImageChanges? changes = request.Step == MaintenanceStep.ReadChanges ? FindChanges(request) : null;
+        return () => changes?.ReadPage(rows, request.After) ?? ImagePage.Read(rows, request.After);
     }
 
-    private sealed record Image(GroupStateSnapshot State, TurnTimer Expiry)
+    private ImageChanges? FindChanges(MaintenanceRequest request)
     {
+        Image image = _images[request.Id];
+        if (image.Changes?.Earlier != request.Earlier)
+            image.Changes = (request.Earlier, ImageChanges.Since(request.Earlier, image.State, image.Periods));
+        return image.Changes!.Value.Found;
+    }
+
+    /// <param name="Periods">What has changed before the image was pinned.</param>
+    private sealed record Image(GroupStateSnapshot State, ChangePeriod[] Periods, TurnTimer Expiry)
+    {
+        /// <summary>The changes that were last asked for.</summary>
+        public (ulong Earlier, ImageChanges? Found)? Changes { get; set; }
+
         public GroupStateSnapshot? Settled { get; set; }
 
         /// <summary>One for the list of images, and one for each read on a worker.</summary>

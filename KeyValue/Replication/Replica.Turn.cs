@@ -173,6 +173,7 @@ public sealed partial class Replica
                 State = installed;
                 Maintenance.Digests.Source = Core.Leader;
                 _changes.Restart(null);
+                Maintenance.Changed.Clear();
             }
             Storage.Submit(write, this);
         }

@@ -7,6 +7,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
 
     public PinnedImages Images { get; } = new(replica);
 
+    public ChangedKeys Changed { get; } = new(replica);
+
     public DigestExchange Digests { get; } = new(replica);
 
     /// <summary>
@@ -28,8 +30,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
             replica.SendElsewhere(input);
         }
         else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin) _ = TellLeadersAsync(input, request);
-        else if (request.Step == MaintenanceStep.Read && Images.Contains(request.Id)
-            && replica.State.Rows.OnDisk is { } disk)
+        else if (Images.CanRead(request) && replica.State.Rows.OnDisk is { } disk)
             _ = AnswerPageAsync(input, Images.ReadAsync(request, disk));
         else if (FindAnswer(request) is { } reply) replica.Answer(input, reply);
         else _ = ProposeAndAnswerAsync(input, request);
@@ -52,6 +53,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
     public void Release()
     {
         Images.DropAll();
+        Changed.Clear();
         Digests.Dispose();
     }
 
@@ -60,7 +62,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
     {
         MaintenanceStep.Locate => Answer(replica.State.Descriptor.Encode()),
         MaintenanceStep.Describe when Images.Contains(request.Id) => Answer(Images.Describe(request.Id)),
-        MaintenanceStep.Read when Images.Contains(request.Id) => Answer(Images.Read(request)),
+        MaintenanceStep.DescribeChanges when Images.Contains(request.Id) => Answer(Images.DescribeChanges(request)),
+        _ when Images.CanRead(request) => Answer(Images.Read(request)),
         MaintenanceStep.Report when Digests.Index?.Value >= request.Id => Answer(Digests.Report()),
         _ => null,
     };

@@ -32,6 +32,12 @@ internal enum MaintenanceStep : byte
 
     /// <summary>Answered by the latest <see cref="GroupComparison"/>.</summary>
     Report = 9,
+
+    /// <summary>Answered by a <see cref="ChangeSummary"/>.</summary>
+    DescribeChanges = 10,
+
+    /// <summary>Like <see cref="Read"/>, for what has changed since an earlier image.</summary>
+    ReadChanges = 11,
 }
 
 /// <summary>
@@ -49,7 +55,10 @@ internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
     public TransactionId[] Committed { get; init; } = [];
 
     /// <summary>The last row that was read.</summary>
-    public (ReadOnlyMemory<byte> Key, ColumnFamily Family) After { get; init; }
+    public ChangedKey After { get; init; }
+
+    /// <summary>The earlier image, in the steps about changes.</summary>
+    public ulong Earlier { get; init; }
 
     /// <summary>Null if the bytes are malformed.</summary>
     public static MaintenanceRequest? Decode(ReadOnlySpan<byte> bytes)
@@ -59,13 +68,16 @@ internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
             || !reader.TryBlock(out ReadOnlySpan<byte> key) || !reader.TryByte(out byte family)
             || TransactionIds.Read(ref reader) is not { } committed)
             return null;
+        ulong earlier = 0;
+        if (step >= (byte)MaintenanceStep.DescribeChanges && !reader.TryUInt64(out earlier)) return null;
         List<GroupId> groups = [];
         while (reader.TryUInt32(out uint group)) groups.Add(new GroupId(group));
         return !reader.IsAtEnd ? null : new MaintenanceRequest((MaintenanceStep)step, id)
         {
             Groups = [.. groups],
             Committed = committed,
-            After = (key.ToArray(), (ColumnFamily)family),
+            After = new ChangedKey(key.ToArray(), (ColumnFamily)family),
+            Earlier = earlier,
         };
     }
 
@@ -77,6 +89,7 @@ internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
         buffer.Block(After.Key.Span);
         buffer.Byte((byte)After.Family);
         TransactionIds.Write(buffer, Committed);
+        if (Step >= MaintenanceStep.DescribeChanges) buffer.UInt64(Earlier);
         foreach (GroupId group in Groups) buffer.UInt32(group.Value);
         return new GroupRequest(RequestKind.Maintain, buffer.ToArray());
     }

@@ -51,7 +51,7 @@ internal static class SpaceRefusal
     public static bool StoresValue(ReadOnlySpan<byte> bytes, StoreLimits limits)
     {
         ParsedOperation operation = ParsedOperation.Parse(bytes, limits, out _);
-        if (operation.Kind == OperationKind.Load) return true;
+        if (Operation.IsLoad(operation.Kind)) return true;
         if (operation.Kind != OperationKind.Batch && !Operation.HasContent(operation.Kind)) return operation.HasValue;
         var writes = new ByteReader(operation.Writes);
         ParsedOperation write = default;

@@ -22,8 +22,8 @@ internal readonly record struct RowChange(
     ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, ulong Version, ulong RowVersion);
 
 /// <summary>
-/// Gathers the rows that an entry changes, in order. It is used only for watched groups, so other groups pay nothing
-/// for it.
+/// Gathers the rows that an entry changes, in order. It is used only for groups that are watched or backed up, so
+/// other groups pay nothing for it.
 /// </summary>
 internal sealed class RowChanges
 {
@@ -32,6 +32,9 @@ internal sealed class RowChanges
 
     /// <summary>The changes of the last entry.</summary>
     public IReadOnlyList<RowChange> All => _changes;
+
+    /// <summary>The ranges from which the entry removed rows of any family without listing them.</summary>
+    public List<KeyRange> Cleared { get; } = [];
 
     /// <summary>Whether a restore made these changes.</summary>
     public bool AreRestored { get; set; }
@@ -48,6 +51,7 @@ internal sealed class RowChanges
     public void Begin(ReadOnlyMemory<byte> payload)
     {
         _changes.Clear();
+        Cleared.Clear();
         (AreRestored, BeginsRestore, Unlisted) = (false, false, null);
         _payload = payload;
     }

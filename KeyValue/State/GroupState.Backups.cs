@@ -45,6 +45,10 @@ public sealed partial class GroupState
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Too few calls to be optimised otherwise.
     private AnswerStatus Load(in ParsedOperation load)
     {
+        // A silo that stalled during a restore must not bring back rows that were deleted after another finished it.
+        if (load.Kind == OperationKind.LoadUnlessEnded && LastVersion >= load.Number + Operation.RestoreVersions
+            && !Faults.Has(FaultPoint.LoadAfterRestore))
+            return AnswerStatus.Mismatch;
         var rows = new ByteReader(load.Writes);
         // Find the lowest and highest key. The parser has set load.Key to the key of the first row.
         ReadOnlySpan<byte> lowest = load.Key, highest = load.Key;

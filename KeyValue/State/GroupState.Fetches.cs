@@ -83,7 +83,7 @@ public sealed partial class GroupState
                 foreach (PreparedPart part in Transactions.PartsOf(TransactionStep.Of(bytes).Id))
                     foreach (WriteOperation write in part.Content.Writes) fetch.AddKey(write.Family, write.Key.Span);
                 break;
-            case OperationKind.Load:
+            case OperationKind.Load or OperationKind.LoadUnlessEnded:
                 for (var rows = new ByteReader(operation.Writes); EncodedRow.TryRead(ref rows, out EncodedRow row);)
                     fetch.AddKey(row.Family, row.Key);
                 // A load looks for the group's last key.

@@ -15,6 +15,7 @@ public sealed partial class GroupState
         {
             ulong version = TakeVersion();
             foreach (byte[] key in listed) _changes?.AddDelete(delete.Family, key, version, version);
+            if (listed.Count == 0) _changes?.Cleared.Add(new KeyRange(delete.Key.ToArray(), delete.End.ToArray()));
             if (listed.Count == 0 && delete.Family == ColumnFamily.Default
                 && !Faults.Has(FaultPoint.RangeDeleteHiddenFromWatchers))
                 _changes?.Unlisted = (delete.Key.ToArray(), delete.End.ToArray(), (long)version);

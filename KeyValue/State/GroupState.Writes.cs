@@ -17,7 +17,7 @@ public sealed partial class GroupState
                 return Transact(in operation);
             case var kind when Operation.IsUnsessioned(kind):
                 return AnswerStatus.Malformed;
-            case OperationKind.Load:
+            case OperationKind.Load or OperationKind.LoadUnlessEnded:
                 return Load(in operation);
             case OperationKind.RaiseVersions:
                 return RaiseVersions(in operation);

@@ -58,6 +58,9 @@ public sealed class GroupStateSnapshot : IDisposable
     /// </summary>
     internal ChangeRing? Changes { get; set; }
 
+    /// <summary>Like <see cref="Changes"/>, for backups.</summary>
+    internal ChangePeriod[] Periods { get; set; } = [];
+
     /// <summary>
     /// For each group that opened sessions, the highest session number that was used and has since expired.
     /// </summary>

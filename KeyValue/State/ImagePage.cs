@@ -1,34 +1,60 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Reads a snapshot's rows in the order of a backup.</summary>
-internal static class ImagePage
+/// <summary>Fills one page with a snapshot's rows, in the order of a backup.</summary>
+internal sealed class ImagePage(GroupStateSnapshot image) : IDisposable
 {
     private const int PageBytes = 256 << 10;
 
-    /// <summary>Encodes the next rows after a key and family. An empty page is the last.</summary>
-    public static ReadOnlyMemory<byte> Read(GroupStateSnapshot image, ReadOnlySpan<byte> key, ColumnFamily family)
-    {
-        using var walk = new RowWalk(image.Rows);
-        bool found = walk.Seek(key);
-        while (found && walk.Family <= family && key.SequenceEqual(walk.Row.Key.Span)) found = walk.MoveNext();
+    private readonly int _mostBytes = Math.Min(PageBytes, image.Limits.ScanPageBytes);
+    private readonly ByteBuffer _page = new((int)Math.Min(PageBytes, 2 * image.Rows.KeyValueBytes));
+    private readonly IRowCursor?[] _cursors = new IRowCursor?[IRows.Families];
 
-        int mostBytes = Math.Min(PageBytes, image.Limits.ScanPageBytes);
-        var page = new ByteBuffer((int)Math.Min(mostBytes, 2 * image.Rows.KeyValueBytes));
-        for (; found; found = walk.MoveNext())
-        {
-            BackupRow row = RowAt(walk.Row, walk.Family, image.GroupTimeMilliseconds);
-            if (page.Length > 0 && page.Length + row.MostBytes > mostBytes) break;
-            row.Write(page);
-        }
-        return page.WrittenMemory;
+    public ReadOnlyMemory<byte> Bytes => _page.WrittenMemory;
+
+    /// <summary>Encodes the next rows after a key and family. An empty page is the last.</summary>
+    public static ReadOnlyMemory<byte> Read(GroupStateSnapshot image, ChangedKey after)
+    {
+        using var page = new ImagePage(image);
+        page.TryAdd(KeyRange.All, after);
+        return page.Bytes;
     }
 
-    private static BackupRow RowAt(IRowCursor cursor, ColumnFamily family, long timeMilliseconds)
+    /// <summary>Adds the rows of a range that come after a key; false if the page is full before its end.</summary>
+    public bool TryAdd(KeyRange range, ChangedKey after)
+    {
+        using var walk = new RowWalk(image.Rows);
+        bool found = walk.Seek(range.Contains(after.Key.Span) ? after.Key.Span : range.Start.Span);
+        while (found && walk.Family <= after.Family && after.Key.Span.SequenceEqual(walk.Row.Key.Span))
+            found = walk.MoveNext();
+        for (; found && range.Contains(walk.Row.Key.Span); found = walk.MoveNext())
+            if (!TryAdd(RowAt(walk.Row, walk.Family))) return false;
+        return true;
+    }
+
+    /// <summary>Adds a key's row, or a deletion if it has none; false if the page is full.</summary>
+    public bool TryAdd(ChangedKey key)
+    {
+        IRowCursor cursor = _cursors[(int)key.Family] ??= image.Rows.Cursor(key.Family);
+        return TryAdd(cursor.SeekAtOrAfter(key.Key.Span) && cursor.Key.Span.SequenceEqual(key.Key.Span)
+            ? RowAt(cursor, key.Family)
+            : new BackupRow(key.Family, key.Key, default, Version: 0, TimeToLiveMilliseconds: 0));
+    }
+
+    public void Dispose() => Array.ForEach(_cursors, cursor => cursor?.Dispose());
+
+    private bool TryAdd(in BackupRow row)
+    {
+        if (_page.Length > 0 && _page.Length + row.MostBytes > _mostBytes) return false;
+        row.Write(_page);
+        return true;
+    }
+
+    private BackupRow RowAt(IRowCursor cursor, ColumnFamily family)
     {
         RowHeader header = cursor.Header;
         long left = header.DeadlineMilliseconds == 0
             ? 0
-            : Math.Clamp(header.DeadlineMilliseconds - timeMilliseconds, 1, FoundVersion.MaxMilliseconds);
+            : Math.Clamp(header.DeadlineMilliseconds - image.GroupTimeMilliseconds, 1, FoundVersion.MaxMilliseconds);
         return new BackupRow(family, cursor.Key, cursor.Value, (long)GroupState.VersionOf(header), left);
     }
 }

@@ -586,4 +586,22 @@ internal enum FaultPoint
     /// again.
     /// </summary>
     RangeDeleteHiddenFromWatchers,
+
+    /// <summary>
+    /// A replica does not note deleted keys for backups. Breaks: a chain of backups equals a full backup of the same
+    /// moment.
+    /// </summary>
+    DeletionHiddenFromBackups,
+
+    /// <summary>
+    /// A replica does not note a range that it took over for backups. Breaks: a chain of backups equals a full backup
+    /// of the same moment.
+    /// </summary>
+    MergeHiddenFromBackups,
+
+    /// <summary>
+    /// A group takes the rows of a restore that has ended. Breaks: a restore at the start changes nothing once any silo
+    /// has finished it.
+    /// </summary>
+    LoadAfterRestore,
 }

@@ -300,6 +300,7 @@ public sealed class Simulation
         TransactionWork = new Dictionary<string, int>(_transactions.CountWork())
         {
             ["backups"] = _backups.Backups,
+            ["backups-of-changes"] = _backups.Extensions,
             ["comparisons"] = _backups.Comparisons,
             ["range deletes"] = _ranges.Deletes,
             ["counts"] = _ranges.Counts,

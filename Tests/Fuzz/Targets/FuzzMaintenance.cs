@@ -11,7 +11,8 @@ internal static class FuzzMaintenance
     {
         0 => new ReplicaNote((NoteKind)(1 + random.Below(4)), random.Number()).Encode(),
         1 => Operation.RaiseVersions(BaseVersion, KeyRange.Of(FuzzBatches.Key(random))),
-        _ => Operation.Load(BaseVersion, [Row(random), Row(random)], new ByteBuffer()),
+        _ => Operation.Load(BaseVersion, [Row(random), Row(random)], new ByteBuffer(),
+            random.OneIn(2) ? OperationKind.Load : OperationKind.LoadUnlessEnded),
     };
 
     /// <summary>Reads a well-formed operation, and writes it again.</summary>
@@ -25,7 +26,7 @@ internal static class FuzzMaintenance
             return Operation.RaiseVersions(read.Number, new KeyRange(read.Key.ToArray(), read.End.ToArray()));
         List<BackupRow> rows = [];
         for (ReadOnlyMemory<byte> rest = read.Writes.ToArray(); !rest.IsEmpty;) rows.Add(BackupRow.Take(ref rest));
-        return Operation.Load(read.Number, [.. rows], new ByteBuffer());
+        return Operation.Load(read.Number, [.. rows], new ByteBuffer(), read.Kind);
     }
 
     private static BackupRow Row(FuzzRandom random) => new(FuzzBatches.Family(random), FuzzBatches.Key(random),

@@ -1,7 +1,9 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.KeyValue.Tests.Watches;
 using Orleans.Raft.Testing;
+
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Maintenance;
@@ -46,6 +48,23 @@ public sealed class RestoreTests
         Assert.Null(_cluster.Get(client, "A"));
         _cluster.Put(client, "z", "new");
         Assert.True(_cluster.Run(() => client.ReadAsync("z"))!.Version > Highest + 1_000_000_000L);
+    }
+
+    [Fact]
+    public void A_stalled_silo_restores_nothing_after_another_has_finished() => FillLate(default);
+
+    internal static void FillLate(FaultPoints faults)
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 2, Faults = faults });
+        KvClient client = cluster.CreateClient();
+        var backup = new ListedBackup("first", [Row("A"), Row("z")]);
+        var (stalled, other) = (new ClusterRestore(client, backup), new ClusterRestore(client, backup));
+        long baseVersion = cluster.Run(() => stalled.PrepareAsync(default));
+        Assert.Equal(2, cluster.Run(() => other.FillAsync(baseVersion, null, default)));
+        cluster.Run(() => client.DeleteAsync("A"));
+        cluster.Run(() => stalled.FillAsync(baseVersion, null, default));
+        Assert.True(cluster.Get(client, "A") is null, "the row has returned");
+        Assert.NotNull(cluster.Get(client, "z"));
     }
 
     [Fact]

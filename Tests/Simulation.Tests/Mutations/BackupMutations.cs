@@ -13,4 +13,16 @@ public sealed class BackupMutations
     [Fact]
     public void Detects_a_backup_that_omits_prepared_writes_of_a_committed_transaction() => Mutation.IsFound(
         FaultPoint.BackupDropsPreparedWrites, "the image has", ImageTests.TakeAfterDecision);
+
+    [Fact]
+    public void Detects_a_backup_of_changes_without_deletions() => Mutation.IsFound(
+        FaultPoint.DeletionHiddenFromBackups, "differs from a full one", ChangesTests.WriteAndDelete);
+
+    [Fact]
+    public void Detects_a_backup_of_changes_that_misses_a_merge() => Mutation.IsFound(
+        FaultPoint.MergeHiddenFromBackups, "differs from a full one", ChangesTests.SplitAndMerge);
+
+    [Fact]
+    public void Detects_a_stalled_restore_that_brings_back_a_deleted_row() => Mutation.IsFound(
+        FaultPoint.LoadAfterRestore, "the row has returned", RestoreTests.FillLate);
 }

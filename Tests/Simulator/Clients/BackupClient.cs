@@ -6,12 +6,17 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>Takes backups and compares replicas while the faults go on. In every backup, the accounts of transfers and
-/// those of batches must sum to zero.</summary>
+/// those of batches must sum to zero. Every chain of changes must equal a full backup.</summary>
 internal sealed class BackupClient(StoreCluster cluster, Action<string> violation)
 {
     private static readonly string[] AccountKinds = ["txn/account-", "txn/batch-"];
 
+    private readonly ImageChain _chain = new();
+
     public int Backups { get; private set; }
+
+    /// <summary>How many backups held only changes.</summary>
+    public int Extensions => _chain.Extensions;
 
     public int Comparisons { get; private set; }
 
@@ -37,9 +42,10 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
         await using ClusterImage image = await ClusterImage.TakeAsync(client);
         // Leaves time for leaders to change and for groups to split.
         await Task.Delay(TimeSpan.FromMilliseconds(random.Next(200)), cluster.Time);
-        List<(string Key, string Value)> rows = [];
-        await foreach (BackupRow row in image.ReadAsync())
-            rows.Add((Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)));
+        (BackupRow[] all, string? difference) = await _chain.AddAsync(image);
+        if (difference is not null) violation(difference);
+        List<(string Key, string Value)> rows =
+            [.. all.Select(row => (Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)))];
         foreach (string kind in AccountKinds)
         {
             var accounts = rows.FindAll(row => row.Key.Contains(kind, StringComparison.Ordinal));

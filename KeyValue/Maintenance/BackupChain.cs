@@ -1,0 +1,117 @@
+using System.ComponentModel;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>A part of the key space, up to the next section, and what a backup says of the earlier rows in it.</summary>
+/// <param name="PassedMilliseconds">
+/// The earlier rows stay, with so much less time to live. If null they are gone, and the backup holds all rows.
+/// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record BackupSection(ReadOnlyMemory<byte> Start, long? PassedMilliseconds);
+
+/// <summary>One backup of a chain.</summary>
+/// <param name="Pages">Its own rows and deletions; see <see cref="IBackup.ReadPagesAsync"/>.</param>
+/// <param name="Sections">In key order. The first begins with the empty key.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record BackupLink(IAsyncEnumerable<ArraySegment<BackupRow>> Pages, IReadOnlyList<BackupSection> Sections);
+
+/// <summary>Combines a full backup and the later backups of changes, with one page of each in memory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class BackupChain
+{
+    private const int PageRows = 256;
+    private const int PageBytes = 256 << 10;
+
+    /// <summary>The rows as of the last backup; see <see cref="IBackup.ReadPagesAsync"/>.</summary>
+    /// <param name="links">The full backup comes first.</param>
+    public static async IAsyncEnumerable<ArraySegment<BackupRow>> MergeAsync(IReadOnlyList<BackupLink> links)
+    {
+        Place[] places = [.. links.Select((link, number) => new Place(link, number))];
+        try
+        {
+            var next = new PriorityQueue<Place, Place>(Comparer<Place>.Create(Place.Compare));
+            foreach (Place place in places)
+                if (await place.MoveAsync()) next.Enqueue(place, place);
+            var page = new BackupRow[PageRows];
+            (int count, int bytes) = (0, 0);
+            (BackupRow last, ReadOnlyMemory<byte>? border) = (default, ReadOnlyMemory<byte>.Empty);
+            for (Place? place = Take(next); place is not null;)
+            {
+                BackupRow row = place.Row;
+                if (border?.Span.SequenceCompareTo(row.Key.Span) <= 0) border = Enter(places, row.Key.Span);
+                // Of rows with the same key, that of the latest backup comes first.
+                if (row.CompareKeys(last) != 0 && !row.IsDeletion && place.PassedMilliseconds is { } passed)
+                {
+                    page[count++] = BackupRows.Age(row, passed);
+                    bytes += row.MostBytes;
+                }
+                last = row;
+                place = await place.MoveAsync() ? next.EnqueueDequeue(place, place) : Take(next);
+                if (count == 0 || (count < PageRows && bytes < PageBytes && place is not null)) continue;
+                yield return new ArraySegment<BackupRow>(page, 0, count);
+                Array.Clear(page);
+                (count, bytes) = (0, 0);
+            }
+        }
+        finally
+        {
+            foreach (Place place in places) await place.DisposeAsync();
+        }
+    }
+
+    private static Place? Take(PriorityQueue<Place, Place> places) => places.Count > 0 ? places.Dequeue() : null;
+
+    /// <summary>Works out what the later backups say of each backup's rows at a key.</summary>
+    /// <returns>The key from which that may be different; null if there is none.</returns>
+    private static ReadOnlyMemory<byte>? Enter(Place[] places, ReadOnlySpan<byte> key)
+    {
+        ReadOnlyMemory<byte>? border = null;
+        long? passed = 0;
+        for (int i = places.Length - 1; i >= 0; i--)
+        {
+            (BackupSection section, BackupSection? following) = places[i].FindSection(key);
+            places[i].PassedMilliseconds = passed;
+            passed += section.PassedMilliseconds;
+            if (following is not null && !(border?.Span.SequenceCompareTo(following.Start.Span) < 0))
+                border = following.Start;
+        }
+        return border;
+    }
+
+    /// <summary>How far one backup has been read.</summary>
+    private sealed class Place(BackupLink link, int number) : IAsyncDisposable
+    {
+        private readonly IAsyncEnumerator<ArraySegment<BackupRow>> _pages = link.Pages.GetAsyncEnumerator();
+        private readonly int _number = number;
+        private ArraySegment<BackupRow> _page;
+        private int _row;
+        private int _section;
+
+        public ref readonly BackupRow Row => ref _page.AsSpan()[_row];
+
+        /// <summary>The time from this backup to the last one; null if a later one has replaced the section.</summary>
+        public long? PassedMilliseconds { get; set; }
+
+        public static int Compare(Place one, Place other) =>
+            one.Row.CompareKeys(other.Row) is var order and not 0 ? order : other._number - one._number;
+
+        public ValueTask<bool> MoveAsync() => ++_row < _page.Count ? new(true) : TurnPageAsync();
+
+        /// <param name="key">Must not be lower than in the last call.</param>
+        public (BackupSection Section, BackupSection? Following) FindSection(ReadOnlySpan<byte> key)
+        {
+            IReadOnlyList<BackupSection> all = link.Sections;
+            while (_section + 1 < all.Count && all[_section + 1].Start.Span.SequenceCompareTo(key) <= 0) _section++;
+            return (all[_section], _section + 1 < all.Count ? all[_section + 1] : null);
+        }
+
+        public ValueTask DisposeAsync() => _pages.DisposeAsync();
+
+        private async ValueTask<bool> TurnPageAsync()
+        {
+            if (!await _pages.MoveNextAsync()) return false;
+            (_page, _row) = (_pages.Current, 0);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Remembers which keys have changed since the last few backups, so that the next one reads only those. It begins with
+/// the first image that the replica pins, and forgets the oldest periods when they take too much memory. Used only
+/// within the replica's turn.
+/// </summary>
+internal sealed class ChangedKeys(Replica replica)
+{
+    /// <summary>Every attempt of a backup begins a period, also one that fails.</summary>
+    private const int MostPeriods = 16;
+
+    /// <summary>A backup sorts the keys within one turn.</summary>
+    private const int MostKeys = 100_000;
+
+    // Invariant: the periods follow each other without a gap, and the last one reaches up to the last applied entry.
+    private readonly List<ChangePeriod> _periods = [];
+    private long _notedBytes;
+
+    // The sums of all periods but the last.
+    private (long Bytes, int Count) _ended;
+
+    public bool IsOn => _periods.Count > 0;
+
+    /// <summary>Ends the present period and begins another.</summary>
+    /// <param name="image">The image that is pinned now; null for a split.</param>
+    /// <returns>The periods up to now.</returns>
+    public ChangePeriod[] Mark(ulong? image)
+    {
+        ChangePeriod[] ended = [.. _periods];
+        if (IsOn || image is not null) Restart(ended, image);
+        return ended;
+    }
+
+    /// <summary>Begins with the periods of the group that this one was split from.</summary>
+    public void Inherit(ChangePeriod[] periods)
+    {
+        if (periods.Length > 0) Restart(periods, image: null);
+    }
+
+    /// <summary>Forgets everything, because the replica has stopped or its state was replaced.</summary>
+    public void Clear()
+    {
+        _periods.Clear();
+        _ended = default;
+        Account();
+    }
+
+    public void NoteApplied(RowChanges entry, in EntryEffects effects)
+    {
+        if (!IsOn) return;
+        if (entry.AreRestored)
+        {
+            Clear();
+            return;
+        }
+        ChangePeriod present = _periods[^1];
+        int before = present.Count;
+        for (int i = 0; i < entry.All.Count; i++)
+        {
+            RowChange change = entry.All[i];
+            if (change.Value is not null || !replica.Faults.Has(FaultPoint.DeletionHiddenFromBackups))
+                present.Add(change.Family, change.Key.Span);
+        }
+        foreach (KeyRange range in entry.Cleared) present.Add(range);
+        if (effects.MergeStep == OperationKind.TakeOver && replica.State.TakenOver is { } taken
+            && !replica.Faults.Has(FaultPoint.MergeHiddenFromBackups))
+            present.Add(new KeyRange(taken.Start, taken.End));
+        if (present.Count != before) Trim();
+    }
+
+    private void Restart(ChangePeriod[] ended, ulong? image)
+    {
+        _periods.Clear();
+        _periods.AddRange([.. ended, new ChangePeriod(image, replica.State.GroupTimeMilliseconds)]);
+        _ended = (ended.Sum(period => period.MemoryBytes), ended.Sum(period => period.Count));
+        Trim();
+    }
+
+    private void Trim()
+    {
+        Account();
+        // A period that began with a split is of use only behind one that began with an image.
+        while (IsOn && (_periods[0].Image is null || _periods.Count > MostPeriods
+            || _ended.Count + _periods[^1].Count > MostKeys || replica.Host.KeepsTooManyKeys(_notedBytes)))
+        {
+            _ended = _periods is [var oldest, _, ..]
+                ? (_ended.Bytes - oldest.MemoryBytes, _ended.Count - oldest.Count)
+                : default;
+            _periods.RemoveAt(0);
+            Account();
+        }
+    }
+
+    private void Account()
+    {
+        long bytes = IsOn ? _ended.Bytes + _periods[^1].MemoryBytes : 0;
+        if (bytes != _notedBytes) replica.Host.NoteChangedKeyBytes(bytes - _notedBytes);
+        _notedBytes = bytes;
+    }
+}
