@@ -34,6 +34,7 @@ internal static class SiloHost
         // Standard output is for the program that starts the silo.
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
+        builder.Services.AddBackups(_ => settings.Backups);
         builder.Services.AddSiloHealth();
         // Started before the silo, and stopped after it.
         if (settings.Collector is { } collector)

@@ -77,6 +77,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
             await ServeAsync(host.Services.GetRequiredService<SiloNodes>(), cancellationToken);
+            await host.Services.GetRequiredService<SiloRestore>().EnsureAsync(cancellationToken);
             return null;
         }
         catch (OperationCanceledException) when (stopSignal.IsCompleted)

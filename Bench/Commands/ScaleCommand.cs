@@ -35,9 +35,11 @@ internal static class ScaleCommand
         for (int next = 0; next < steps.Length;)
         {
             // The large store runs only during its own steps, so that it does not disturb the others.
-            ScaleStep[] large = [.. steps.Skip(next).TakeWhile(step => step is not (ScaleStep.Hot or ScaleStep.Idle))];
+            ScaleStep[] large = [.. steps.Skip(next).TakeWhile(step => step < ScaleStep.Hot)];
             await (large.Length > 0 ? RunLargeAsync(plan, large, cancellation)
                 : steps[next] == ScaleStep.Hot ? HotKeys.RunAsync(plan, cancellation)
+                : steps[next] == ScaleStep.Backup ? ScheduledBackups.BackUpAsync(plan, cancellation)
+                : steps[next] == ScaleStep.Restore ? ScheduledBackups.RestoreAsync(plan, cancellation)
                 : IdleGroups.RunAsync(plan, groups, cancellation));
             next += Math.Max(1, large.Length);
         }

@@ -42,7 +42,7 @@ internal sealed class ScaleCluster : IAsyncDisposable
         try
         {
             silos.StartMissing();
-            await silos.ReadyAsync(cancellationToken);
+            await silos.ReadyAsync(s_patience, cancellationToken);
             return new ScaleCluster(
                 directory, silos, await SiloClient.ConnectAsync(silos.Gateways, s_callTimeout, cancellationToken));
         }

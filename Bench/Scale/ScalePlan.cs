@@ -13,4 +13,6 @@ internal enum ScaleStep
     Refill,
     Hot,
     Idle,
+    Backup,
+    Restore,
 }

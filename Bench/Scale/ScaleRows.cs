@@ -55,7 +55,8 @@ internal sealed class ScaleRows(IKeyValueStore store, int count)
         for (int number = first; number < count; number += Stride) yield return number;
     }
 
-    private Task UseAsync(double putShare)
+    /// <summary>Puts or gets one random row.</summary>
+    public Task UseAsync(double putShare)
     {
         int number = Random.Shared.Next(count);
         return Random.Shared.NextDouble() < putShare ? store.PutAsync(Key(number), Value(number)) : GetAsync(number);

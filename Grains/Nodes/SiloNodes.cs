@@ -51,13 +51,20 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// cluster.</summary>
     public Task Serving => _serving.Task;
 
+    /// <inheritdoc cref="OrleansRaftOptions.WhyHeldBack"/>
+    internal string? WhyHeldBack
+    {
+        get => Options.WhyHeldBack;
+        set => Options.WhyHeldBack = value;
+    }
+
     /// <summary>
     /// Why this silo is not ready for clients; null while every replica of this silo leads or follows a leader.
     /// </summary>
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
-            ?? (_serving.Task.IsCompletedSuccessfully ? _surroundings.WhyNotSeated
+            ?? (_serving.Task.IsCompletedSuccessfully ? WhyHeldBack ?? _surroundings.WhyNotSeated
                 : Options.StoresData ? $"{SiloName} starts"
                 : $"{SiloName} stores no data, and no silo that holds the store has answered yet");
 

@@ -113,6 +113,9 @@ public sealed class OrleansRaftOptions
     /// </summary>
     internal bool OutlivesGrains { get; set; }
 
+    /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
+    internal string? WhyHeldBack { get; set; }
+
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>
     internal bool FindsNodes { get; set; }
 

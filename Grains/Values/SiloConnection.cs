@@ -19,11 +19,16 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     /// <summary>True, because most groups are led by other silos.</summary>
     public bool IsRemote => true;
 
+    /// <summary>Whether requests pass although the silo holds them back, as those of a restore must.</summary>
+    public bool IsForRestore { get; init; }
+
     public ValueTask<StoreRoutes?> GetRoutesAsync() => ValueTask.FromResult(Refresh()?.Routes);
 
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await nodes.RecoverAsync(recover);
+        if (nodes.WhyHeldBack is { } why && request.Kind != RequestKind.Administer && !IsForRestore)
+            return GroupReply.Of(GroupReplyStatus.Unavailable, reason: why);
         // Lease reads are unsafe with slots: a slot finds out that another silo has taken it over only when it accesses
         // its storage.
         if (nodes.Options.Slots is not null && request.Kind == RequestKind.LeaseRead)

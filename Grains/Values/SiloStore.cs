@@ -10,17 +10,18 @@ internal sealed class SiloStore : IAsyncDisposable
 {
     private readonly SiloNodes _nodes;
     private readonly RequestJoiner _joiner;
+    private readonly SiloConnection _forRestore;
 
     public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime)
     {
         _nodes = nodes;
         var connection = new SiloConnection(nodes, routes, grains);
+        _forRestore = new SiloConnection(nodes, routes, grains) { IsForRestore = true };
         _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
         Bundles = new BundleServer(
             ExecuteBundledAsync, node => nodes.Find(node) is not null, nodes.Options.AttemptTimeout, TimeProvider.System);
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
-        Client = new KvClient(connection, TimeProvider.System, TaskScheduler.Default, nodes.Options.Client,
-            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+        Client = CreateClient(connection);
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
     }
 
@@ -37,6 +38,12 @@ internal sealed class SiloStore : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
+    /// <summary>Makes a client that reaches the store while the silo holds all others back.</summary>
+    public KvClient CreateRestoreClient() => CreateClient(_forRestore);
+
+    private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
+        TaskScheduler.Default, _nodes.Options.Client, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+
     /// <summary>
     /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This
     /// saves the joiner's tasks and the timer of an attempt, so the bundle must limit the time. A read that accepts a
@@ -45,7 +52,7 @@ internal sealed class SiloStore : IAsyncDisposable
     private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
-        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
+        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || _nodes.WhyHeldBack is not null
             || _nodes.FindReplica(group) is not var (node, replica)
             || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });

@@ -7,8 +7,8 @@ namespace Orleans.Raft.Server;
 internal static class HealthServices
 {
     public static void AddSiloHealth(this IServiceCollection services) => services
-        .AddSingleton(provider =>
-            new OrleansRaftHealth(provider.GetService<SeedGroup>(), provider.GetService<SeedList>()))
+        .AddSingleton(provider => new OrleansRaftHealth(
+            provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
 

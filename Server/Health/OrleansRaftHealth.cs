@@ -11,11 +11,13 @@ public sealed class OrleansRaftHealth
 {
     private readonly SeedGroup? _seeds;
     private readonly SeedList? _list;
+    private readonly BackupHealth? _backups;
     private volatile StoreProgress? _store;
     private volatile bool _hasCaughtUp;
 
-    internal OrleansRaftHealth(SeedGroup? seeds, SeedList? list)
+    internal OrleansRaftHealth(SeedGroup? seeds, SeedList? list, BackupHealth? backups = null)
     {
+        _backups = backups;
         _seeds = seeds;
         _list = list;
     }
@@ -34,6 +36,12 @@ public sealed class OrleansRaftHealth
 
     /// <summary>Why writes fail or will soon fail, because this silo is short of disk space or memory.</summary>
     public string? WhyShortOfSpace => _store?.Nodes.WhyShortOfSpace;
+
+    /// <summary>Why the last scheduled backup has failed or is overdue, and how old the last good one is.</summary>
+    public string? WhyNotBackedUp => _backups?.Problem;
+
+    /// <summary>How old the last good backup is, as a sentence.</summary>
+    internal string BackupSummary => _backups?.Summary ?? "";
 
     /// <summary>
     /// Why the silo is not ready, or has not yet caught up on the writes that it missed. A rolling restart must wait

@@ -1,6 +1,7 @@
 using System.Net;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 
 namespace Orleans.Hosting;
 
@@ -110,6 +111,16 @@ public sealed class OrleansRaftSiloOptions
     /// 600. Default: 15.</summary>
     public int? StopWithin { get; set; }
 
+    /// <summary>The cluster's scheduled backups.</summary>
+    public OrleansRaftBackupOptions Backup { get; } = new();
+
+    /// <summary>A place of backups, or one backup, from which a new cluster is restored before it serves. It has no
+    /// effect on a cluster that has served. Default: none.</summary>
+    public string? RestoreFrom { get; set; }
+
+    /// <summary>The restore takes the last backup up to this time. Default: the latest.</summary>
+    public DateTimeOffset? RestoreAt { get; set; }
+
     /// <summary>The problems that were found while these options were read from the configuration.</summary>
     internal List<string> ReadProblems { get; } = [];
 
@@ -118,7 +129,7 @@ public sealed class OrleansRaftSiloOptions
     /// <summary>Returns every problem, each with the key, its value and the rule; empty if there is none.</summary>
     public IReadOnlyList<string> Validate()
     {
-        List<string> problems = [.. ReadProblems];
+        List<string> problems = [.. ReadProblems, .. BackupOptionsReader.FindProblems(this)];
         Check(nameof(Seeds), Seeds, Seeds is null || AreSeeds(Seeds), SeedsRule);
         Check(nameof(DataDirectory), DataDirectory, !string.IsNullOrWhiteSpace(DataDirectory)
             && !DataDirectory.Contains('\0') && !File.Exists(DataDirectory), "the path of a directory");

@@ -12,7 +12,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
     public void Configure(OrleansRaftSiloOptions options)
     {
         IConfigurationSection section = configuration.GetSection(OrleansRaftSiloOptions.Section);
-        List<string> keys = [];
+        List<string> keys = [.. BackupOptionsReader.Keys, .. OrleansRaftSiloSecurityOptions.Keys];
         options.Seeds = Text(nameof(options.Seeds));
         options.DataDirectory = Text(nameof(options.DataDirectory)) ?? options.DataDirectory;
         options.Name = Text(nameof(options.Name));
@@ -34,7 +34,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
         options.ForgetAfter = Number(nameof(options.ForgetAfter));
         options.RefuseEmptyDisk = Flag(nameof(options.RefuseEmptyDisk));
         options.StopWithin = Number(nameof(options.StopWithin));
-        keys.AddRange(OrleansRaftSiloSecurityOptions.Keys);
+        BackupOptionsReader.Read(section, options);
         options.ReadProblems.AddRange(DescribeUnknownKeys(section, keys));
 
         string? Text(string key)

@@ -22,7 +22,14 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        if (!nodes.Options.OutlivesGrains) return;
+        if (!nodes.Options.OutlivesGrains)
+        {
+            // Slots open only in this stage, so the start can wait for a restore no sooner.
+            if (nodes.WhyHeldBack is not null)
+                lifecycle.Subscribe("OrleansRaft.Restore", ServiceLifecycleStage.Active,
+                    services.GetRequiredService<SiloRestore>().EnsureAsync);
+            return;
+        }
         lifecycle.Subscribe("OrleansRaft.Store", ServiceLifecycleStage.RuntimeStorageServices,
             _ => Task.CompletedTask, StopAsync);
         lifecycle.Subscribe("OrleansRaft.Open", ServiceLifecycleStage.ValidateInitialConnectivity + 1, OpenAsync);
@@ -55,18 +62,22 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
             joining.CancelAfter(services.GetOptions<ClusterMembershipOptions>().MaxJoinAttemptTime);
             await UntilAsync(() => self.Equals(silos.Find(nodes.SiloName)), joining.Token);
         }
+        SiloRestore restore = services.GetRequiredService<SiloRestore>();
         await nodes.StartWatchesAsync(cancellationToken);
         if (!nodes.Options.StoresData)
         {
             await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
+            await restore.EnsureAsync(cancellationToken);
             return;
         }
-        // A silo that is set up with AddOrleansRaft does not wait for other silos during startup.
+        // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
+        if (Formation is null && nodes.WhyHeldBack is not null) await restore.EnsureAsync(cancellationToken);
         if (Formation is not { IsRecovering: false } formation) return;
         await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
         await formation.RememberFormedAsync();
         await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);
         await nodes.Serving;
+        await restore.EnsureAsync(cancellationToken);
         foreach (IStartCheck check in services.GetServices<IStartCheck>()) await check.RunAsync(cancellationToken);
     }
 

@@ -22,10 +22,12 @@ internal static class StoreServices
         services.Complete<OrleansRaftOptions>(Complete);
         services.AddSingleton<StoreFormation>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
+        services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
             .Add(Check("ready", nodes => nodes.WhyNotReady))
             .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded))
+            .Add(BackupServices.Check())
             .Add(new HealthCheckRegistration("orleans-raft-redundancy",
                 provider => new StoreHealthCheck(() => provider.GetRequiredService<SiloRoutes>().WhyNotRedundant),
                 HealthStatus.Degraded, ["redundancy"]));

@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -8,7 +9,7 @@ internal sealed class BackupCommand : ShellCommand
 
     public override string Name => "backup";
 
-    public override string Usage => "backup FILE|- [--since FILE] [--verify]";
+    public override string Usage => "backup FILE|- [--since FILE] [--verify] [--key-file FILE]";
 
     public override string Summary => "Writes the whole cluster as of one moment to a file, while it serves.";
 
@@ -16,17 +17,18 @@ internal sealed class BackupCommand : ShellCommand
         The file is compressed and checksummed, and only its owner can read it. - is standard output.
         --since writes only what changed since that backup. A restore then needs both files.
         --verify reads FILE and checks it instead. The kv tool needs no cluster for that.
+        --key-file encrypts the backup with the key in that file, or decrypts it.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("since", TakesValue: true), new("verify", TakesValue: false)];
+        [new("since", TakesValue: true), new("verify", TakesValue: false), OptionSpec.KeyFile];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
-        using var files = new BackupFiles(context.TakeInput, cancellationToken);
+        using var files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), cancellationToken);
         if (arguments.Has("verify"))
         {
             await VerifyAsync(files, arguments, context.Output, cancellationToken);
@@ -42,7 +44,7 @@ internal sealed class BackupCommand : ShellCommand
             {
                 BackupFile? since =
                     arguments.Option("since") is { } word ? await OpenSinceAsync(files, word, path) : null;
-                return await WriteAsync(context, isPiped ? null : path, since, progress, cancellationToken);
+                return await WriteAsync(context, isPiped ? null : path, since, files.Key, progress, cancellationToken);
             }, isApart: isPiped);
         }
         catch (Exception failure) when (isPiped && failure is not OutputFailedException)
@@ -62,14 +64,10 @@ internal sealed class BackupCommand : ShellCommand
         try
         {
             BackupFile file = await files.OpenAsync(TransferFile.PathOf(arguments[0]));
-            long rows = 0, deletions = 0;
-            foreach (BackupRow row in file.ReadOwnRows(cancellationToken))
-            {
-                if (row.IsDeletion) deletions++;
-                else rows++;
-            }
+            (long rows, long deletions) = await file.VerifyAsync(cancellationToken);
             string changes = file.Head.Since is { } since ? $" deletions={deletions} since={since:N}" : "";
-            output.Line($"OK format={BackupFormat.Version} {file.Name} rows={rows}{changes}");
+            output.Line($"OK format={file.Head.FormatVersion} {file.Name} rows={rows}{changes}"
+                + (file.Head.Store is { } store ? $" store={store:N}" : ""));
         }
         catch (IOException failure)
         {
@@ -80,26 +78,27 @@ internal sealed class BackupCommand : ShellCommand
     private static async Task<BackupFile> OpenSinceAsync(BackupFiles files, Word since, string target)
     {
         List<BackupFile> chain = await files.OpenChainAsync([TransferFile.PathOf(since)]);
-        if (chain.Exists(file => file.Head.Id == files.IdOf(target)))
+        Guid? replaced = await files.IdOfAsync(target);
+        if (chain.Exists(file => file.Head.Id == replaced))
             throw new ShellException("BadArgument",
                 $"the new backup would build on '{target}', "
                 + "so it cannot overwrite that file; name another file");
-        return chain.Count < BackupFiles.MaxChainLength
+        return chain.Count < BackupFormat.MaxChainLength
             ? chain[0]
             : throw new ShellException("BadArgument", $"{since.Quoted} ends a chain of {chain.Count} backups, which is "
                 + "the limit; name an earlier one, or take a full backup");
     }
 
     /// <param name="path">The file to write, or null to write to the shell's output.</param>
-    private static async Task<long> WriteAsync(
-        ShellContext context, string? path, BackupFile? since, IProgressSink progress, CancellationToken token)
+    private static async Task<long> WriteAsync(ShellContext context, string? path, BackupFile? since, BackupKey? key,
+        IProgressSink progress, CancellationToken token)
     {
         KvClient client = context.RequireClient();
         for (int attempt = 1; ; attempt++)
         {
             await using ExportTarget? target = path is null ? null : await ExportTarget.OpenAsync(path, token);
             await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
-            using var writer = new BackupWriter(bytes =>
+            using var writer = new BackupWriter(key, bytes =>
             {
                 if (target is not null) return target.Stream.WriteAsync(bytes, token);
                 context.Output.Raw(bytes.Span);
@@ -107,7 +106,8 @@ internal sealed class BackupCommand : ShellCommand
             });
             try
             {
-                long count = await CopyAsync(image, since, writer, progress, token);
+                BackupContent content = await ChooseAsync(client, image, since, token);
+                long count = await writer.WriteAsync(content.Head, content.Rows, rows => progress.Report(null, $"{rows} rows"));
                 if (target is not null) await target.CompleteAsync(keepsMode: false);
                 return count;
             }
@@ -120,16 +120,13 @@ internal sealed class BackupCommand : ShellCommand
         }
     }
 
-    private static Task<long> CopyAsync(
-        ClusterImage image, BackupFile? since, BackupWriter writer, IProgressSink progress, CancellationToken token)
+    private static async Task<BackupContent> ChooseAsync(
+        KvClient client, ClusterImage image, BackupFile? since, CancellationToken token)
     {
-        IAsyncEnumerable<BackupRow> rows = image.ReadAsync(token).Select(row =>
-            row.Key.Span.SequenceEqual(ClusterRestore.MarkerKey.Span) && row.Family == ColumnFamily.Default
-                ? throw RestoreCommand.Unfinished(row.Value)
-                : row);
-        if (since is not null) rows = BackupRows.Changes(since.ReadAsOfAsync(image.Moment, token), rows);
-        var head = new BackupHead(Guid.NewGuid(), image.Moment, image.HighestVersion, since?.Head.Id,
-            since is null ? null : Path.GetFullPath(since.Path));
-        return writer.WriteAsync(head, rows, progress);
+        BackupContent all = await BackupContent.OfAsync(client, image, token);
+        if (since is null) return all;
+        return since.Head.Image is { } id && await image.FindChangesAsync(id, token) is { AreAllKnown: true } changes
+            ? all.Since(since, changes, token)
+            : all.ComparedWith(since, token);
     }
 }

@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -35,7 +36,7 @@ internal sealed class CheckCommand : ShellCommand
             "not all replicas answered; see `status`, and check again");
         if (only is null
             && await context.Store.GetAsync(ClusterRestore.MarkerKey, default, cancellationToken) is { } row)
-            throw RestoreCommand.Unfinished(row);
+            throw BackupContent.Unfinished(ByteText.Escape(row.Span));
         context.Output.Ok();
 
         void Refuse(Func<GroupComparison?, bool> isBad, string code, string message)

@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -6,7 +7,7 @@ internal sealed class RestoreCommand : ShellCommand
 {
     public override string Name => "restore";
 
-    public override string Usage => "restore FILE|- [FILE ...]";
+    public override string Usage => "restore FILE|PLACE|- [FILE ...] [--at TIME] [--key-file FILE] [--prefix P [--yes]]";
 
     public override string Summary => "Fills a new, empty cluster from a backup, if all of the backup is sound.";
 
@@ -14,28 +15,77 @@ internal sealed class RestoreCommand : ShellCommand
         Rows keep their versions, column families and the time that they had left. - is standard input.
         A backup taken with --since needs the earlier ones: name them too, or keep them in the same folder.
         If a restore is interrupted, run it again.
+        PLACE is a folder or s3://BUCKET/PREFIX with scheduled backups: the latest counts, or the last one up to --at.
+        --prefix brings only those keys back, into a running cluster and with new versions. It prints what it would
+        overwrite, and writes only with --yes. Keys that the backup lacks stay.
         """;
 
     public override (int Min, int Max) ArgumentCount => (1, int.MaxValue);
 
-    /// <param name="marker">The value of <see cref="ClusterRestore.MarkerKey"/>.</param>
-    public static ShellException Unfinished(ReadOnlyMemory<byte> marker) => new("RestoreUnfinished",
-        $"the cluster holds only a part of a backup ({ByteText.Escape(marker.Span)}); let its restore finish, or run "
-        + "it again");
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [new("at", TakesValue: true), OptionSpec.KeyFile, OptionSpec.Prefix, new("yes", TakesValue: false)];
 
-    public override Task ExecuteAsync(
-        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken) =>
-        TransferReport.RunAsync(context, "restore", "restored",
-            progress => RestoreAsync(context, arguments, progress, cancellationToken));
+    public override async Task ExecuteAsync(
+        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
+    {
+        Word? prefix = arguments.Option("prefix");
+        if (prefix is not null) PrefixRestore.RequireAllowed(prefix.Value);
+        else if (arguments.Has("yes")) throw new ShellException("BadOption", "--yes belongs to --prefix");
+        string[] paths = [.. Enumerable.Range(0, arguments.Count).Select(i => TransferFile.PathOf(arguments[i]))];
+        using var files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), cancellationToken);
+        using BackupSource? source = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place))
+            ? new BackupSource(place, files.Key)
+            : null;
+        DateTimeOffset? latest = ReadTime(arguments, source);
+        if (prefix is null)
+        {
+            await TransferReport.RunAsync(context, "restore", "restored",
+                async progress => await RestoreAsync(context, await OpenAsync(), progress, cancellationToken));
+            return;
+        }
+        await RestorePrefixAsync(context, OpenAsync, prefix.Value, arguments.Has("yes"), cancellationToken);
+
+        async Task<BackupFile> OpenAsync() => source is null
+            ? (await files.OpenChainAsync(paths))[0]
+            : await source.OpenLatestAsync(latest, cancellationToken)
+                ?? throw new ShellException("FileNotFound", $"{arguments[0].Quoted} holds no backup");
+    }
+
+    private static DateTimeOffset? ReadTime(CommandArguments arguments, BackupSource? source)
+    {
+        if (arguments.Option("at") is not { } time) return null;
+        if (source is null) throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
+        return BackupTimes.ParseMoment(time.ToText("--at"))
+            ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
+    }
+
+    private static async Task RestorePrefixAsync(
+        ShellContext context, Func<Task<BackupFile>> openAsync, Word prefix, bool writes, CancellationToken token)
+    {
+        PrefixRestore restore;
+        long total;
+        try
+        {
+            restore = new PrefixRestore(context.Store, await openAsync(), prefix.Bytes);
+            total = await restore.ShowAsync(context.Output, token);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new ShellException("FileFailed", $"the backup cannot be read: {failure.Message}; nothing was written");
+        }
+        if (!writes)
+        {
+            context.Output.Line("Nothing was written. Add --yes to write these rows.");
+            return;
+        }
+        await TransferReport.RunAsync(context, "restore", "restored",
+            progress => restore.WriteAsync(done => progress.Report((double)done / total, $"{done} rows"), token));
+    }
 
     private static async Task<long> RestoreAsync(
-        ShellContext context, CommandArguments arguments, IProgressSink progress, CancellationToken cancellationToken)
+        ShellContext context, BackupFile backup, IProgressSink progress, CancellationToken cancellationToken)
     {
-        KvClient client = context.RequireClient();
-        using var files = new BackupFiles(context.TakeInput, cancellationToken);
-        List<BackupFile> chain = await files.OpenChainAsync(
-            Enumerable.Range(0, arguments.Count).Select(i => TransferFile.PathOf(arguments[i])));
-        var restore = new ClusterRestore(client, chain[0]);
+        var restore = new ClusterRestore(context.RequireClient(), backup);
         try
         {
             long rows = await restore.RunAsync(
@@ -46,7 +96,7 @@ internal sealed class RestoreCommand : ShellCommand
             return rows;
         }
         catch (Exception failure) when (restore.HasBegun
-            && failure is KeyValueException or ShellException or IOException or OperationCanceledException)
+            && failure is KeyValueException or BackupException or IOException or OperationCanceledException)
         {
             throw new ShellException("RestoreUnfinished", "the cluster may hold only a part of the backup; run the "
                 + $"same restore again. The step that failed says: {failure.Message}");

@@ -1,10 +1,13 @@
 using System.Globalization;
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
 internal sealed class StatusCommand : ShellCommand
 {
+    private static readonly TimeSpan BackupsWithin = TimeSpan.FromSeconds(1);
+
     public override string Name => "status";
 
     public override string Usage => "status [--health|--formats]";
@@ -19,7 +22,8 @@ internal sealed class StatusCommand : ShellCommand
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
         A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
-        slows_writes=. These lines go to standard error; --health prints only them, to standard output. --formats prints
+        slows_writes=. With scheduled backups, the first line of `backups` follows.
+        These lines go to standard error; --health prints only them, to standard output. --formats prints
         only the oldest version that can read the cluster's data.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
@@ -38,7 +42,8 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-        string[] health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
+        string[] health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth),
+            .. await DescribeBackupsAsync(context, status, cancellationToken)];
         if (arguments.Has("health"))
         {
             foreach (string line in health) context.Output.Line(line);
@@ -48,6 +53,28 @@ internal sealed class StatusCommand : ShellCommand
         // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
         foreach (string line in health) await context.Options.Log.WriteLineAsync(line);
+    }
+
+    /// <summary>The status must also come from a cluster that cannot serve data, or does not serve it to this user.
+    /// </summary>
+    private static async Task<string[]> DescribeBackupsAsync(
+        ShellContext context, ClusterStatus status, CancellationToken cancellationToken)
+    {
+        if (status.Groups.Any(group => group.Leader is null)) return [];
+        using var limit = new CancellationTokenSource(BackupsWithin, context.Options.TimeProvider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            return (await BackupRecords.Schedule.ReadAsync(context.Store, both.Token)).Record is { } record
+                ? [BackupsCommand.Describe(record, context.Options.TimeProvider.GetUtcNow())]
+                : [];
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested
+            && failure is KeyValueException or BackupException or OperationCanceledException)
+        {
+            // `backups` reports this failure.
+            return [];
+        }
     }
 
     private static string DescribeHealth(NodeStatus node)

@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -11,6 +12,7 @@ internal static class ErrorText
     public static (string Code, string Message) Describe(Exception exception) => exception switch
     {
         ShellException shell => (shell.Code, shell.Message),
+        BackupException backup => (backup.Code, backup.Message),
         KeyValueException store => (store.Code, store.Message),
         OperationCanceledException =>
             ("Canceled", "stopped before there was an answer; a write may have been applied or not"),

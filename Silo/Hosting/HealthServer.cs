@@ -35,9 +35,10 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/next" => Answer("next", await health.WhyNotNextAsync()),
             "/health/space" => Answer("room", health.WhyShortOfSpace),
             "/health/redundancy" => Answer("redundant", health.WhyNotRedundant),
+            "/health/backup" => Answer(health.BackupSummary, health.WhyNotBackedUp),
             _ => (StatusCodes.Status404NotFound,
-                "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/space and "
-                + "/health/redundancy."),
+                "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/space, "
+                + "/health/redundancy and /health/backup."),
         };
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -87,6 +87,7 @@ internal sealed record SiloSettings
         ("NoBalance", "--no-balance", "A new cluster does not even out replicas and leaders until 'balance on'."),
         ("NoFsync", "--no-fsync", "Acknowledge writes before they are on the disk: a power failure may lose "
             + "acknowledged writes."),
+        .. BackupArguments.All,
     ];
 
     public required NodeName Name { get; init; }
@@ -103,6 +104,8 @@ internal sealed record SiloSettings
     public required NetworkSettings Network { get; init; }
 
     public required ControllerOptions Controller { get; init; }
+
+    public required BackupSettings Backups { get; init; }
 
     /// <summary>How long the silo may take to move replicas and hand over its leadership when it is stopped.</summary>
     public required TimeSpan StopWithin { get; init; }
@@ -128,11 +131,12 @@ internal sealed record SiloSettings
             Clustering = clustering,
             Network = NetworkSettings.Read(reader),
             Controller = ReadController(reader, storage),
+            Backups = BackupArguments.Read(configuration.GetSection(Section), out IReadOnlyList<string> ofBackups),
             StopWithin = TimeSpan.FromSeconds(
                 reader.Number("StopWithin", OrleansRaftOptions.DefaultStopSeconds, 1, 600) ?? 0),
             Collector = reader.Endpoint("Otlp"),
         };
-        problems = [.. reader.Problems, .. SecuritySettings.Check(configuration.GetSection(Section))];
+        problems = [.. reader.Problems, .. ofBackups, .. SecuritySettings.Check(configuration.GetSection(Section))];
         return problems.Count == 0 ? settings : null;
     }
 

@@ -29,11 +29,11 @@ public sealed class BackupCommandTests : ShellTests
     }
 
     [Fact]
-    public async Task An_incremental_backup_holds_the_keys_of_a_large_range_delete()
+    public async Task An_incremental_backup_covers_a_large_range_delete()
     {
         await LinesAsync($"batch {string.Join(' ', Enumerable.Range(0, 1500).Select(i => $"put k{i} 1"))} put z 1");
         await LinesAsync($"backup {Quoted("full")}\ndel --prefix k\nput k7 2\nbackup {Quoted("next")} --since {Quoted("full")}");
-        Assert.Contains(" rows=1 deletions=1499 ", (await LinesAsync($"backup --verify {Quoted("next")}"))[0]);
+        Assert.Contains(" rows=1 deletions=0 ", (await LinesAsync($"backup --verify {Quoted("next")}"))[0]);
         await LinesAsync($"del --range '' ''\nrestore {Quoted("full")} {Quoted("next")}");
         await ExpectAsync(["scan '' ''"], "k7\t2", "z\t1", "(2 rows)");
     }

@@ -21,7 +21,8 @@ public sealed partial class OptionsDocumentTests
     public void The_table_has_every_option_with_the_programs_own_description()
     {
         Option[] table = [.. Table()];
-        (string Key, string Option, string Description)[] own = [.. SiloSettings.All.Except(SecuritySettings.All)];
+        (string Key, string Option, string Description)[] own = [.. SiloSettings.All.Except(SecuritySettings.All)
+            .Except(BackupArguments.All)];
         Assert.Equal(own.Select(option => (option.Option, option.Key)), table.Select(row => (row.Name, row.Key)));
         foreach ((Option row, string description) in table.Zip(own.Select(option => option.Description)))
             Assert.Equal(row.What, DefaultText().Replace(description, ""));
@@ -29,9 +30,10 @@ public sealed partial class OptionsDocumentTests
     }
 
     [Fact]
-    public void The_options_for_TLS_and_access_stand_beside_their_keys_in_the_settings()
+    public void The_options_for_TLS_access_and_backups_stand_beside_their_keys_in_the_settings()
     {
         string settings = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"));
+        Assert.All(BackupArguments.All, option => Assert.Matches($@"`{option.Key.Split(':')[^1]}` .*`{option.Option}`", settings));
         Assert.All(SecuritySettings.All,
             option => Assert.Contains($"| `{option.Key}` | `{option.Option}` |", settings, StringComparison.Ordinal));
     }

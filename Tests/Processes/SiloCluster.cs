@@ -81,17 +81,20 @@ public sealed class SiloCluster : IDisposable
 
     /// <summary>Waits until every silo's groups have leaders.</summary>
     /// <exception cref="TimeoutException">Some silos are not ready in time; the message names them.</exception>
-    public async Task ReadyAsync(CancellationToken cancellation = default)
+    public Task ReadyAsync(CancellationToken cancellation = default) => ReadyAsync(ReadyDeadline, cancellation);
+
+    /// <inheritdoc cref="ReadyAsync(CancellationToken)"/>
+    public async Task ReadyAsync(TimeSpan deadline, CancellationToken cancellation)
     {
         try
         {
-            await Task.WhenAll(_silos.Select(silo => silo!.Ready)).WaitAsync(ReadyDeadline, cancellation);
+            await Task.WhenAll(_silos.Select(silo => silo!.Ready)).WaitAsync(deadline, cancellation);
         }
         catch (TimeoutException late)
         {
             IEnumerable<string> missing = _silos.Where(silo => !silo!.Ready.IsCompletedSuccessfully)
                 .Select(silo => silo!.Name);
-            throw new TimeoutException($"Not ready within {ReadyDeadline.TotalSeconds:F0} s: "
+            throw new TimeoutException($"Not ready within {deadline.TotalSeconds:F0} s: "
                 + $"{string.Join(", ", missing)}; see the logs in {_directory}.", late);
         }
     }

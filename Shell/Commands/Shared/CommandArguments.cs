@@ -11,6 +11,7 @@ internal readonly record struct OptionSpec(string Name, bool TakesValue)
     public static readonly OptionSpec Consistency = new("consistency", TakesValue: true);
     public static readonly OptionSpec Format = new("format", TakesValue: true);
     public static readonly OptionSpec IfVersion = new("if-version", TakesValue: true);
+    public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true);
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
 }
 

@@ -1,16 +1,17 @@
+using Orleans.Raft.Backups;
+
 namespace Orleans.Raft.Shell;
 
 /// <summary>Opens the backup files of one command, and finds the earlier ones that they build on.</summary>
 /// <param name="takeInput">Returns standard input; null if standard input is a terminal.</param>
-internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken cancellationToken) : IDisposable
+/// <param name="keyFile">Null if the backups are not encrypted.</param>
+internal sealed class BackupFiles(Func<Stream[]>? takeInput, Word? keyFile, CancellationToken cancellationToken)
+    : IDisposable
 {
-    /// <summary>
-    /// Chains are limited because each backup in one needs an open file, a block buffer and a few stack frames.
-    /// </summary>
-    public const int MaxChainLength = 200;
-
     private readonly List<FileStream> _streams = [];
     private readonly Dictionary<string, Guid?> _ids = [];
+
+    public BackupKey? Key { get; } = keyFile is { } word ? BackupKey.Read(TransferFile.PathOf(word)) : null;
 
     /// <summary>Opens a file or pipe, or standard input for <c>-</c>.</summary>
     public async Task<BackupFile> OpenAsync(string path)
@@ -20,7 +21,7 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
         _streams.Add(path == "-"
             ? await TransferFile.SpoolAsync(takeInput!(), cancellationToken)
             : await TransferFile.OpenSeekableAsync(path, cancellationToken));
-        return new BackupFile(_streams[^1], path);
+        return await BackupFile.OpenAsync(new OpenFileBytes(_streams[^1], path), Key, cancellationToken);
     }
 
     /// <summary>Opens the named files and all earlier backups that they build on.</summary>
@@ -35,9 +36,9 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
             [named.MaxBy(file => (!named.Exists(other => other.Head.Since == file.Head.Id), file.Head.Moment))!];
         while (chain[^1] is { Head.Since: { } since } last)
         {
-            if (chain.Count == MaxChainLength)
-                throw new ShellException(BackupReader.ErrorCode, $"'{chain[0].Path}' does not lead to a full backup");
-            last.Earlier = named.Find(file => file.Head.Id == since) ?? await OpenAsync(FindEarlier(last));
+            if (chain.Count == BackupFormat.MaxChainLength)
+                throw new ShellException("BadBackup", $"'{chain[0].Path}' does not lead to a full backup");
+            last.Earlier = named.Find(file => file.Head.Id == since) ?? await OpenAsync(await FindEarlierAsync(last));
             if (last.Earlier.Head.Id != since)
                 throw new IOException($"'{last.Earlier.Path}' was replaced while it was being opened");
             chain.Add(last.Earlier);
@@ -49,17 +50,17 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
     }
 
     /// <summary>The id of the backup in a file; null if the path names anything else or cannot be read.</summary>
-    public Guid? IdOf(string path)
+    public async Task<Guid?> IdOfAsync(string path)
     {
         if (_ids.TryGetValue(path, out Guid? known)) return known;
         try
         {
             // Opening a pipe would wait for a writer.
             if (!File.Exists(path) || !(UnixFile.Of(path)?.IsOrdinary ?? new FileInfo(path).Length > 0)) return null;
-            using FileStream file = File.OpenRead(path);
-            return _ids[path] = new BackupFile(file, path).Head.Id;
+            await using FileStream file = File.OpenRead(path);
+            return _ids[path] = (await BackupFile.OpenAsync(new OpenFileBytes(file, path), Key, cancellationToken)).Head.Id;
         }
-        catch (Exception failure) when (failure is ShellException or IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException)
         {
             return _ids[path] = null;
         }
@@ -67,12 +68,13 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, CancellationToken c
 
     public void Dispose() => _streams.ForEach(stream => stream.Dispose());
 
-    private string FindEarlier(BackupFile file)
+    private async Task<string> FindEarlierAsync(BackupFile file)
     {
         string folder = Path.GetDirectoryName(Path.GetFullPath(file.Path))!, was = file.Head.SincePath ?? "";
         string[] likely = [Path.Combine(folder, Path.GetFileName(was)), was];
-        return likely.Concat(Directory.EnumerateFiles(folder)).FirstOrDefault(path => IdOf(path) == file.Head.Since)
-            ?? throw new ShellException("FileNotFound", $"'{file.Path}' holds only the changes since '{was}' "
-                + $"(id={file.Head.Since:N}), which is missing or damaged; put that backup into the same folder");
+        foreach (string path in likely.Concat(Directory.EnumerateFiles(folder)))
+            if (await IdOfAsync(path) == file.Head.Since) return path;
+        throw new ShellException("FileNotFound", $"'{file.Path}' holds only the changes since '{was}' "
+            + $"(id={file.Head.Since:N}), which is missing or damaged; put that backup into the same folder");
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -27,6 +28,7 @@ internal sealed class Exporter(IKeyValueStore store, string path, ITransferForma
             var options = new ScanOptions(family);
             await foreach (KeyValueEntry entry in store.ScanAsync(default, default, options, cancellationToken))
             {
+                if (BackupRecords.Holds(family, entry.Key.Span)) continue;
                 format.Append(buffer, new TransferRow(family, entry.Key, entry.Value));
                 if (++rows % ReportEveryRows == 0) progress.Report(null, $"{rows} rows");
                 if (buffer.WrittenCount < WriteBytes) continue;

@@ -12,6 +12,7 @@ internal static class Targets
         new OperationTarget(), new CommandBatchTarget(), new ReadBatchTarget(), new AnswerBatchTarget(),
         new ApplyTarget(), new ClientAnswerTarget(), new SnapshotContentTarget(),
         new CheckpointFileTarget(), new CheckpointHeaderTarget(), new EngineRowTarget(),
+        new BackupFileTarget(), new BackupTextTarget(),
         new FileHeaderTarget(), new LogRecordsTarget(), new StorageTarget(),
         new ShellWordsTarget(), new ShellLinesTarget(), new LineReaderTarget(),
         new TsvTarget(), new NdjsonTarget(), new CsvFileTarget(), new JsonFileTarget(),

@@ -86,6 +86,22 @@ internal sealed class CounterPlatform : IAsyncDisposable
         _outages.Enqueue((start, Stopwatch.GetTimestamp()));
     }
 
+    /// <summary>Kills all silos at once and deletes their directories.</summary>
+    /// <param name="waitForBackupAsync">Runs while the calls go on. What was acknowledged before must come back.</param>
+    public async Task DestroyAsync(Func<Task> waitForBackupAsync)
+    {
+        await RaftTestCluster.WaitAsync("every counter has counted", () => Task.FromResult(_acknowledged.Min() > 0));
+        long[] saved = [.. _acknowledged];
+        await waitForBackupAsync();
+        long start = Stopwatch.GetTimestamp();
+        foreach (string name in _pods.Keys) Remove(name).Process.Dispose();
+        await _ended.CancelAsync();
+        await _calling;
+        _outages.Enqueue((start, Stopwatch.GetTimestamp()));
+        foreach (string folder in Directory.GetDirectories(_directory, "s?")) Directory.Delete(folder, recursive: true);
+        saved.CopyTo(_acknowledged, 0);
+    }
+
     /// <summary>What /health says; null if it does not answer.</summary>
     public async Task<string?> HealthOfAsync(string name)
     {

@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
@@ -49,6 +50,25 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
                 return nodes.Select(node => node.Node.Value).Order().ToArray();
             }));
         }
+        await _platform.CheckAsync();
+    }
+
+    [Fact]
+    public async Task Another_silo_goes_on_with_the_backups_and_all_grains_return_when_all_disks_are_lost()
+    {
+        string place = Directory.CreateDirectory(_platform.DirectoryOf("backups")).FullName;
+        string[] settings =
+            [$"OrleansRaft:Backup:To={place}", "OrleansRaft:Backup:Every=1s", $"OrleansRaft:RestoreFrom={place}"];
+        await _platform.BeginAsync(silos: 3, settings);
+        await _platform.StopAsync(await _platform.AskAsync(async client =>
+        {
+            await RestoreAtStartTests.WaitForBackupAsync(client);
+            return (await BackupRecords.Schedule.ReadAsync(client.Get<IKeyValueStore>(), default)).Record!.Writer!;
+        }));
+
+        await _platform.DestroyAsync(() => _platform.AskAsync(RestoreAtStartTests.WaitForBackupAsync));
+
+        await _platform.BeginAsync(silos: 3, settings);
         await _platform.CheckAsync();
     }
 

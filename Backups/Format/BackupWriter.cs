@@ -3,20 +3,24 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using ZstdSharp;
 
-namespace Orleans.Raft.Shell;
+namespace Orleans.Raft.Backups;
 
 /// <summary>Writes one backup in the <see cref="BackupFormat"/>.</summary>
-/// <param name="write">Takes the next bytes of the file.</param>
-internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, ValueTask> write) : IDisposable
+/// <param name="key">Null to leave the file unencrypted.</param>
+/// <param name="store">Takes the next bytes of the file.</param>
+internal sealed class BackupWriter(BackupKey? key, Func<ReadOnlyMemory<byte>, ValueTask> store) : IDisposable
 {
     private readonly Compressor _compressor = new(level: 1);
     private byte[] _block = [];
     private uint _checksum;
 
-    /// <returns>The number of rows.</returns>
-    public async Task<long> WriteAsync(BackupHead head, IAsyncEnumerable<BackupRow> rows, IProgressSink progress)
+    /// <param name="progress">Gets the number of rows so far.</param>
+    /// <returns>The number of rows and deletions.</returns>
+    public async Task<long> WriteAsync(BackupHead head, IAsyncEnumerable<BackupRow> rows, Action<long>? progress = null)
     {
-        byte[] preamble = [.. BackupFormat.Magic, BackupFormat.Version, 0, 0, 0];
+        Encryptor? encryptor = key is null ? null : new Encryptor(key, store);
+        Func<ReadOnlyMemory<byte>, ValueTask> write = encryptor is null ? store : encryptor.WriteAsync;
+        byte[] preamble = [.. BackupFormat.Magic, (byte)head.FormatVersion, 0, 0, 0];
         _checksum = Crc32C.Compute(preamble);
         await write(preamble);
         await write(Pack(head.Encode()));
@@ -29,10 +33,11 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, ValueTask> write) 
             if (content.Written.Length < BackupFormat.BlockBytes) continue;
             await write(Pack(content.Written.Span));
             content.Reset();
-            progress.Report(null, $"{count} rows");
+            progress?.Invoke(count);
         }
         if (!content.Written.IsEmpty) await write(Pack(content.Written.Span));
         await write(Pack([]));
+        if (encryptor is not null) await encryptor.CompleteAsync();
         return count;
     }
 

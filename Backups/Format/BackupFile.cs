@@ -1,0 +1,65 @@
+using System.Runtime.CompilerServices;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>One backup file. With the earlier ones of its chain, it gives all rows of its moment.</summary>
+internal sealed class BackupFile : IBackup
+{
+    private readonly IBackupBytes _bytes;
+
+    private BackupFile(IBackupBytes bytes, BackupHead head) => (_bytes, Head) = (bytes, head);
+
+    public string Path => _bytes.Name;
+
+    public BackupHead Head { get; }
+
+    public string Name => $"id={Head.Id:N} taken={Head.Moment.UtcDateTime:s}Z";
+
+    public long HighestVersion => Head.HighestVersion;
+
+    /// <summary>The file that <see cref="BackupHead.Since"/> names, once it is found.</summary>
+    public BackupFile? Earlier { get; set; }
+
+    IBackup? IBackup.Earlier => Earlier;
+
+    /// <exception cref="BackupException">The file does not begin like a backup, or the key does not fit.</exception>
+    public static async Task<BackupFile> OpenAsync(IBackupBytes stored, BackupKey? key, CancellationToken token)
+    {
+        IBackupBytes bytes = await DecryptedBytes.OpenAsync(stored, key, token);
+        using var reader = new BackupReader(bytes, token);
+        return new BackupFile(bytes, await reader.ReadHeadAsync());
+    }
+
+    /// <summary>Reads and checks this file alone, and counts what it holds.</summary>
+    public async Task<(long Rows, long Deletions)> VerifyAsync(CancellationToken token)
+    {
+        (long all, long deletions) = (0, 0);
+        await foreach (ArraySegment<BackupRow> page in ReadOwnPagesAsync(token))
+            (all, deletions) = (all + page.Count, deletions + page.Count(row => row.IsDeletion));
+        return (all - deletions, deletions);
+    }
+
+    public IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken)
+    {
+        if (Head.Since is null) return ReadOwnPagesAsync(cancellationToken);
+        List<BackupLink> links = [];
+        for (BackupFile? file = this; file is not null; file = file.Head.Since is null ? null : file.Earlier!)
+            links.Insert(0, new BackupLink(file.ReadOwnPagesAsync(cancellationToken), file.FindSections()));
+        return BackupChain.MergeAsync(links);
+    }
+
+    public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
+        ReadPagesAsync(cancellationToken).SelectMany(page => page);
+
+    private IReadOnlyList<BackupSection> FindSections() => Head.Sections ?? [new BackupSection(default,
+        Head.Since is null ? null : Math.Max(0, (long)(Head.Moment - Earlier!.Head.Moment).TotalMilliseconds))];
+
+    private async IAsyncEnumerable<ArraySegment<BackupRow>> ReadOwnPagesAsync(
+        [EnumeratorCancellation] CancellationToken token)
+    {
+        using var reader = new BackupReader(_bytes, token);
+        if ((await reader.ReadHeadAsync()).Id != Head.Id) throw new IOException($"'{Path}' changed while it was open");
+        while (await reader.ReadPageAsync(Head) is { Count: > 0 } page) yield return page;
+    }
+}

@@ -1,0 +1,77 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>The layout of a backup file. <see cref="Encryption"/> may be wrapped around it.</summary>
+/// <remarks>
+/// Numbers are little-endian. The layout below gives each field's size in bytes. A block's checksum is the CRC-32C of
+/// the file up to that point, excluding earlier checksums, so it also detects missing or swapped blocks.
+/// <code>
+/// file  = magic 8, version 4, block with the head, block with rows*, block without content
+/// block = packed length 4, length 4, Zstandard frame, checksum 4
+/// </code>
+/// </remarks>
+internal static class BackupFormat
+{
+    public const int FirstVersion = 1;
+
+    /// <summary>The version of files that have <see cref="BackupHead.Sections"/>.</summary>
+    public const int SectionsVersion = 2;
+
+    public const int LengthsBytes = 8;
+    public const int ChecksumBytes = 4;
+
+    /// <summary>The target size of a block. A block ends after the row that brings it to this size.</summary>
+    public const int BlockBytes = 64 << 10;
+
+    /// <summary>
+    /// Large enough for a full block plus the largest row that any cluster allows, compressed or not.
+    /// </summary>
+    public const int MaxBlockBytes = 65 << 20;
+
+    /// <summary>Chains are limited because a restore keeps a few blocks of each of their files in memory.</summary>
+    public const int MaxChainLength = 200;
+
+    public static ReadOnlySpan<byte> Magic => "ORAFTBAK"u8;
+}
+
+/// <summary>The first block of a backup, stored as JSON.</summary>
+/// <param name="Since">The earlier backup that this incremental backup builds on; null in a full backup.</param>
+/// <param name="SincePath">The path of the earlier backup at the time this one was taken.</param>
+internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVersion, Guid? Since, string? SincePath)
+{
+    /// <summary>The <see cref="ClusterImage.Id"/>; null in a file of version 0.2.0.</summary>
+    public ulong? Image { get; init; }
+
+    /// <summary>The store that wrote the backup; null if that has never had scheduled backups.</summary>
+    public Guid? Store { get; init; }
+
+    /// <summary>The backup from which that store was restored at its start; null if there is none.</summary>
+    public Guid? RestoredFrom { get; init; }
+
+    /// <summary>What becomes of the earlier backup's rows. If null they all stay, unless this file names them.</summary>
+    public IReadOnlyList<BackupSection>? Sections { get; init; }
+
+    [JsonIgnore]
+    public int FormatVersion => Sections is null ? BackupFormat.FirstVersion : BackupFormat.SectionsVersion;
+
+    /// <exception cref="JsonException">The bytes are not a valid backup header.</exception>
+    public static BackupHead Decode(ReadOnlySpan<byte> bytes)
+    {
+        BackupHead head = JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead)
+            ?? throw new JsonException("it has no header");
+        if (head.Sections is not { } sections) return head;
+        bool areSound = sections is [{ Start.IsEmpty: true }, ..]
+            && sections.All(section => section is { PassedMilliseconds: null or (>= 0 and < 1L << 50) })
+            && sections.Zip(sections.Skip(1)).All(two => two.First.Start.Span.SequenceCompareTo(two.Second.Start.Span) < 0);
+        return areSound ? head : throw new JsonException("its sections are malformed");
+    }
+
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupHead);
+}
+
+[JsonSerializable(typeof(BackupHead))]
+[JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true)]
+internal sealed partial class BackupJson : JsonSerializerContext;

@@ -1,0 +1,146 @@
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>A folder of this machine, or one that is mounted here. Only its owner can read the files.</summary>
+internal sealed class FolderPlace(string path) : IBackupPlace
+{
+    private const string Unfinished = ".partial";
+
+    /// <summary>A folder on the store's own disk must never take the room that the store needs.</summary>
+    private const long MostSparedBytes = 2L << 30;
+
+    /// <summary>A file is flushed in steps, because one large flush would delay a log on the same disk.</summary>
+    private const int StepBytes = 4 << 20;
+
+    /// <summary>A call to a network's file system can hang for ever.</summary>
+    private static readonly TimeSpan CallLimit = TimeSpan.FromMinutes(2);
+
+    private readonly string _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+
+    public string Describe(string name) => Path.Combine(_root, name);
+
+    public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
+        CallAsync<IReadOnlyList<PlacedFile>>(() =>
+        {
+            RequireRoot();
+            var top = new DirectoryInfo(Describe(folder));
+            return !top.Exists ? [] : [.. FilesIn(top, isDeep).Where(file => file.Extension != Unfinished).Select(file =>
+                new PlacedFile(Path.GetRelativePath(_root, file.FullName).Replace(Path.DirectorySeparatorChar, '/'), file.Length))];
+        }, token);
+
+    public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
+    {
+        using var file = new FileStream(Describe(name), FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0);
+        file.Position = position;
+        file.ReadExactly(target.Span);
+    }, token);
+
+    public async Task PrepareAsync(string folder, bool mayCreate, CancellationToken token)
+    {
+        await CallAsync(() =>
+        {
+            if (!mayCreate) RequireRoot();
+            foreach (FileInfo file in Directory.CreateDirectory(Describe(folder)).GetFiles($"*{Unfinished}"))
+                file.Delete();
+        }, token);
+        await FlushFolderAsync(_root, token);
+    }
+
+    public async Task WriteAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    {
+        string complete = Describe(name), unfinished = complete + Unfinished;
+        FileStream file = await CallAsync(() => Create(unfinished), token);
+        try
+        {
+            long stepEnd = 0, length = 0;
+            await fillAsync(async bytes =>
+            {
+                bool endsStep = (length += bytes.Length) > stepEnd;
+                if (endsStep) stepEnd = length + StepBytes;
+                await CallAsync(() => Append(file, bytes.Span, endsStep), token);
+            });
+            await CallAsync(() =>
+            {
+                file.Flush(flushToDisk: true);
+                file.Dispose();
+                File.Move(unfinished, complete);
+            }, token);
+            await FlushFolderAsync(Path.GetDirectoryName(complete)!, token);
+        }
+        finally
+        {
+            // If this fails too, the first failure says more, and the next attempt removes the file.
+            await CallAsync(() =>
+            {
+                file.Dispose();
+                File.Delete(unfinished);
+            }, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() => File.Delete(Describe(name)), token);
+
+    public void Dispose()
+    {
+    }
+
+    /// <summary>Leaves out the folders that file systems keep for themselves.</summary>
+    private static IEnumerable<FileInfo> FilesIn(DirectoryInfo folder, bool isDeep) => folder.EnumerateFiles().Concat(
+        (isDeep ? folder.EnumerateDirectories() : []).Where(inner => inner.Name is not ("lost+found" or ['.', ..]))
+            .SelectMany(inner => FilesIn(inner, isDeep: inner.LinkTarget is null)));
+
+    private void RequireRoot()
+    {
+        if (!Directory.Exists(_root)) throw new DirectoryNotFoundException($"There is no folder '{_root}'.");
+    }
+
+    private static FileStream Create(string file)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        return new FileStream(file, options);
+    }
+
+    private void Append(FileStream file, ReadOnlySpan<byte> bytes, bool endsStep)
+    {
+        file.Write(bytes);
+        if (!endsStep) return;
+        file.Flush(flushToDisk: true);
+        // Windows has no drive for a share that is named by its server.
+        if (_root.StartsWith(@"\\", StringComparison.Ordinal)) return;
+        var drive = new DriveInfo(_root);
+        long spared = Math.Min(MostSparedBytes, drive.TotalSize / 3);
+        if (drive.AvailableFreeSpace < spared)
+            throw new IOException($"The disk of '{_root}' is full; backups leave {spared >> 20} MiB of it free.");
+    }
+
+    private async Task FlushFolderAsync(string folder, CancellationToken token) => await CallAsync(async () =>
+    {
+        await using var disk = new LocalDisk(folder);
+        await disk.FlushDirectoryAsync("");
+        return true;
+    }, token);
+
+    private async Task CallAsync(Action call, CancellationToken token) => await CallAsync(() =>
+    {
+        call();
+        return true;
+    }, token);
+
+    private Task<T> CallAsync<T>(Func<T> call, CancellationToken token) =>
+        CallAsync(() => Task.FromResult(call()), token);
+
+    private async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken token)
+    {
+        try
+        {
+            return await Task.Run(call, token).WaitAsync(CallLimit, token);
+        }
+        catch (TimeoutException late)
+        {
+            throw new IOException($"'{_root}' has not answered for {CallLimit.TotalMinutes} minutes.", late);
+        }
+    }
+}

@@ -1,0 +1,44 @@
+namespace Orleans.Raft.Backups;
+
+/// <summary>
+/// A folder or a part of a bucket. Names are relative to it, with slashes. Every failure of the place is thrown as
+/// <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
+/// </summary>
+internal interface IBackupPlace : IDisposable
+{
+    /// <summary>A file's full name, for messages. The empty name stands for the place itself.</summary>
+    string Describe(string name);
+
+    /// <summary>Lists the complete files in a folder of the place.</summary>
+    /// <param name="folder">Empty, or a name that ends with a slash. Only the place itself must exist.</param>
+    /// <param name="isDeep">Whether the files of all folders below it count too.</param>
+    Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token);
+
+    /// <inheritdoc cref="IBackupBytes.ReadAsync"/>
+    Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token);
+
+    /// <summary>Makes a folder ready for writing, and removes what interrupted writes have left in it.</summary>
+    /// <param name="mayCreate">Whether the place itself may be missing. Later that is a volume that is not mounted.</param>
+    Task PrepareAsync(string folder, bool mayCreate, CancellationToken token);
+
+    /// <summary>Writes a file, which appears only once it is complete and durable.</summary>
+    /// <param name="fillAsync">Passes the file's bytes to the function that it is given.</param>
+    Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token);
+
+    Task DeleteAsync(string name, CancellationToken token);
+}
+
+internal sealed record PlacedFile(string Name, long Length)
+{
+    public IBackupBytes In(IBackupPlace place) => new Bytes(place, this);
+
+    private sealed class Bytes(IBackupPlace place, PlacedFile file) : IBackupBytes
+    {
+        public string Name => place.Describe(file.Name);
+
+        public long Length => file.Length;
+
+        public Task ReadAsync(long position, Memory<byte> target, CancellationToken token) =>
+            target.IsEmpty ? Task.CompletedTask : place.ReadAsync(file.Name, position, target, token);
+    }
+}

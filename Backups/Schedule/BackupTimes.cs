@@ -1,0 +1,50 @@
+using System.Globalization;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>Reads the times in settings and commands. Each method returns null for a text that breaks its rule.</summary>
+internal static class BackupTimes
+{
+    public const string SpanRule = "a time from 1 second to 10 years, such as 30s, 5m, 12h, 7d or 00:05:00";
+    public const string RetentionRule = $"a number of backups, or {SpanRule}";
+    public const string MomentRule = "a date and time such as 2026-03-01T14:30:00Z; without a zone it is UTC";
+
+    private static readonly string[] s_moments =
+        [.. from time in new[] { "HH:mm:ss.FFFFFFF", "HH:mm" } from gap in new[] { "'T'", " " } select $"yyyy-MM-dd{gap}{time}K"];
+
+    public static bool IsInRange(TimeSpan span) => span >= TimeSpan.FromSeconds(1) && span <= TimeSpan.FromDays(3653);
+
+    /// <summary>A number without a unit is seconds, as in the other settings.</summary>
+    public static TimeSpan? ParseSpan(string text)
+    {
+        string number = text.TrimEnd("smihnd ".ToCharArray());
+        long unit = text[number.Length..].Trim() switch
+        {
+            "" or "s" => 1,
+            "m" or "min" => 60,
+            "h" => 3600,
+            "d" => 86_400,
+            _ => 0,
+        };
+        TimeSpan span = default;
+        if (ParseNumber(number) is { } count) span = TimeSpan.FromSeconds(Math.Min(count * unit, int.MaxValue));
+        // .NET would read "24:00:00" as 24 days.
+        else if (!TimeSpan.TryParseExact(text, [@"hh\:mm\:ss", @"d\.hh\:mm\:ss"], CultureInfo.InvariantCulture, out span))
+            return null;
+        return IsInRange(span) ? span : null;
+    }
+
+    public static Retention? ParseRetention(string text) => ParseNumber(text) is { } count
+        ? count > 0 ? new Retention(Age: null, count) : null
+        : ParseSpan(text) is { } age ? new Retention(age, Count: null) : null;
+
+    /// <summary>Times are printed to the second, so a time without a fraction includes its whole second.</summary>
+    public static DateTimeOffset? ParseMoment(string text) => DateTimeOffset.TryParseExact(
+        text, s_moments, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset moment)
+        && moment.Year < 9999
+        ? text.Contains('.') ? moment : moment.AddTicks(TimeSpan.TicksPerSecond - 1)
+        : null;
+
+    private static int? ParseNumber(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;
+}

@@ -1,0 +1,79 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>
+/// The restore at the start of a new store. Every silo follows the <see cref="RestoreRecord"/> before it serves. A
+/// store that anybody has written to is never restored.
+/// </summary>
+/// <param name="client">Must reach the store although the silo does not serve yet.</param>
+internal sealed class StartRestore(KvClient client)
+{
+    /// <summary>
+    /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
+    /// </summary>
+    public async Task<bool> IsKnownToHaveEndedAsync(CancellationToken token) =>
+        (await BackupRecords.Restore.ReadAsync(client, Consistency.Stale, token)).Record is { HasEnded: true };
+
+    /// <summary>For a silo with a source: whether the store still waits for its restore.</summary>
+    /// <param name="noteServed">Is called if this silo finds, as the first, that the store has served.</param>
+    public async Task<bool> IsDueAsync(Action noteServed, CancellationToken token)
+    {
+        while (true)
+        {
+            if ((await BackupRecords.Restore.ReadAsync(client, token)).Record is { } known) return !known.HasEnded;
+            // If the write that is seen is that of another silo's record, this silo's record is refused.
+            var first = new RestoreRecord(Backup: null, BaseVersion: 0, HasEnded: await HasBeenWrittenAsync(token));
+            if (await BackupRecords.Restore.TryWriteAsync(client, null, first, token) && first.HasEnded) noteServed();
+        }
+    }
+
+    /// <summary>For a silo without a source: why it must not serve; null if no restore is unfinished.</summary>
+    public async Task<string?> FindUnfinishedAsync(CancellationToken token) =>
+        (await BackupRecords.Restore.ReadAsync(client, token)).Record switch
+        {
+            { HasEnded: false, Backup: { } id } => $"the store holds only a part of the backup id={id:N}; give this silo "
+                + "the setting to finish its restore, or begin with empty data directories",
+            { HasEnded: false } => "the store waits for its restore; give this silo the setting too, or set it to an "
+                + "empty folder on all silos to begin empty",
+            _ => null,
+        };
+
+    /// <summary>Chooses and checks a backup, or takes the one that was chosen before, and restores it.</summary>
+    /// <param name="progress">Gets the backup, the rows that are done, and all its rows.</param>
+    /// <returns>The backup and its rows, with no backup if the source is empty; null if another silo was faster.</returns>
+    public async Task<(BackupFile? Backup, long Rows)?> RunAsync(BackupSource source, DateTimeOffset? latest,
+        Action<BackupFile, long, long> progress, CancellationToken token)
+    {
+        if (await BackupRecords.Restore.ReadAsync(client, token) is not ({ HasEnded: false } record, var stored))
+            return null;
+        BackupFile? backup =
+            record.Backup is { } id ? await source.OpenAsync(id, token) : await source.OpenLatestAsync(latest, token);
+        long rows = 0;
+        if (backup is not null)
+        {
+            var restore = new ClusterRestore(client, backup);
+            if (record.Backup is null)
+            {
+                // The choice is recorded only after the check, so that a wrong key or time can still be corrected.
+                record = record with { Backup = backup.Head.Id, BaseVersion = await restore.PrepareAsync(token) };
+                if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record, token)) return null;
+                stored = BackupRecords.Restore.Encode(record);
+            }
+            rows = await restore.FillAsync(record.BaseVersion, (done, all) => progress(backup, done, all), token);
+        }
+        return await BackupRecords.Restore.TryWriteAsync(client, stored, record with { HasEnded = true }, token)
+            ? (backup, rows)
+            : null;
+    }
+
+    private async Task<bool> HasBeenWrittenAsync(CancellationToken token)
+    {
+        foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
+            if (await client.ScanAsync(default, default, new ScanOptions(family, Limit: 1), token).AnyAsync(token))
+                return true;
+        // Every write takes a version above 1, also one whose row has been deleted since.
+        await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
+        return image.HighestVersion > 1;
+    }
+}

@@ -1,0 +1,47 @@
+using System.Diagnostics.Metrics;
+using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>What this silo last read of the store's backups, for probes and metrics. Thread-safe.</summary>
+internal sealed class BackupHealth : IDisposable
+{
+    /// <summary>A backup may be this late, beyond twice its period and duration, before that counts as a problem.</summary>
+    private static readonly TimeSpan Allowance = TimeSpan.FromMinutes(5);
+
+    private readonly BackupSettings _settings;
+    private readonly Meter _meter = new(StoreMetrics.Name);
+    private readonly DateTimeOffset _started = TimeProvider.System.GetUtcNow();
+    private volatile ScheduleRecord? _record;
+
+    public BackupHealth(BackupSettings settings)
+    {
+        _settings = settings;
+        if (settings.To is null) return;
+        _meter.CreateObservableGauge("raft.backup_age_seconds", () => Age.TotalSeconds, "s");
+        _meter.CreateObservableGauge("raft.backup_failed_attempts", () => _record?.Failure is { } failure
+            ? new Measurement<long>(failure.Attempts, new KeyValuePair<string, object?>("code", failure.Code))
+            : new Measurement<long>(0), "{attempt}");
+    }
+
+    /// <summary>The age of the last good backup, as a sentence.</summary>
+    public string Summary => _settings.To is null ? "no backups are scheduled"
+        : _record?.Good is null ? "there is no good backup yet"
+        : $"the last good backup is {(long)Age.TotalSeconds} s old";
+
+    /// <summary>Null unless the last attempt has failed, or a backup is overdue.</summary>
+    public string? Problem => _settings.To is null ? null
+        : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
+        : Age > (2 * (_settings.Every + (_record?.Good?.Took ?? TimeSpan.Zero))) + Allowance
+            ? $"{Summary}, although one is due every {(long)_settings.Every.TotalSeconds} s"
+            : null;
+
+    /// <summary>Counts from this silo's start while there is no good backup, so that an alert on it still fires.</summary>
+    private TimeSpan Age => TimeProvider.System.GetUtcNow() - (_record?.Good?.Moment ?? _started) is var age
+        && age > TimeSpan.Zero ? age : TimeSpan.Zero;
+
+    public ScheduleRecord? Note(ScheduleRecord? record) => _record = record;
+
+    public void Dispose() => _meter.Dispose();
+}

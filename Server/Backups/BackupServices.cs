@@ -1,0 +1,28 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Raft.Grains;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Registers scheduled backups and the restore at the start.</summary>
+internal static class BackupServices
+{
+    public static void AddBackups(this IServiceCollection services, Func<IServiceProvider, BackupSettings> settings)
+    {
+        services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
+        services.AddHostedService<BackupSchedule>();
+        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
+            store.WhyHeldBack = backups.RestoreFrom is null ? null : SiloRestore.Reason);
+    }
+
+    public static HealthCheckRegistration Check() => new("orleans-raft-backup",
+        services => new BackupCheck(services.GetRequiredService<BackupHealth>()), HealthStatus.Degraded, ["backup"]);
+
+    private sealed class BackupCheck(BackupHealth health) : IHealthCheck
+    {
+        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
+            CancellationToken cancellationToken = default) => Task.FromResult(health.Problem is { } why
+            ? new HealthCheckResult(context.Registration.FailureStatus, why)
+            : HealthCheckResult.Healthy(health.Summary));
+    }
+}

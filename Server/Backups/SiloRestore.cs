@@ -1,0 +1,145 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// This silo's part in the restore of a new store. Until that has ended, the silo passes on no request for data. One
+/// silo at a time does the work, and the others wait.
+/// </summary>
+internal sealed partial class SiloRestore(
+    BackupSettings settings, SiloNodes nodes, SiloStore store, ILogger<SiloRestore> logger)
+{
+    public const string Reason = "the store may have to be restored first";
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _lock = new();
+    private Task? _run;
+    private volatile bool _isConfirmed;
+    private long _noticedAt = TimeProvider.System.GetTimestamp();
+
+    /// <summary>Completes when the store may serve. The first call begins the work.</summary>
+    /// <exception cref="IOException">The restore has failed.</exception>
+    public Task EnsureAsync(CancellationToken token)
+    {
+        lock (_lock) return (_run ??= Task.Run(() => RunAsync(token), token)).WaitAsync(token);
+    }
+
+    /// <summary>Like <see cref="EnsureAsync"/>, but repeats a check that got no answer at the start until it has one.
+    /// </summary>
+    public async Task ConfirmAsync(CancellationToken token)
+    {
+        await EnsureAsync(token);
+        while (!_isConfirmed)
+        {
+            await Task.Delay(RetryPause, token);
+            _isConfirmed = await TryCheckAsync(token);
+        }
+    }
+
+    private static IOException Refuse(string why, Exception? cause = null) => new($"{OrleansRaftSiloOptions.Section}:"
+        + $"{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo does not start: {why.TrimEnd('.')}.", cause);
+
+    private async Task RunAsync(CancellationToken token)
+    {
+        if (settings.RestoreFrom is not { } place)
+        {
+            await nodes.Serving.WaitAsync(token);
+            _isConfirmed = await TryCheckAsync(token);
+            return;
+        }
+        await using KvClient client = store.CreateRestoreClient();
+        try
+        {
+            while (!await TryFollowAsync(client, place, token)) await Task.Delay(RetryPause, token);
+            (nodes.WhyHeldBack, _isConfirmed) = (null, true);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException && !nodes.Serving.IsFaulted)
+        {
+            throw Refuse(failure.Message, failure);
+        }
+    }
+
+    /// <summary>For a silo without the setting. A group without a majority must not keep it from starting.</summary>
+    /// <returns>Whether the store has answered.</returns>
+    private async Task<bool> TryCheckAsync(CancellationToken token)
+    {
+        try
+        {
+            if (await new StartRestore(store.Client).FindUnfinishedAsync(token) is not { } why) return true;
+            nodes.WhyHeldBack = why;
+            throw Refuse(why);
+        }
+        catch (KeyValueException)
+        {
+            return false;
+        }
+        catch (BackupException unreadable)
+        {
+            LogNotChecked(logger, unreadable.Message);
+            return true;
+        }
+    }
+
+    /// <returns>Whether the store may serve.</returns>
+    private async Task<bool> TryFollowAsync(KvClient client, string place, CancellationToken token)
+    {
+        var restore = new StartRestore(client);
+        try
+        {
+            if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);
+            await nodes.Serving;
+            if (await restore.IsKnownToHaveEndedAsync(token) || !await restore.IsDueAsync(() => LogServed(logger), token))
+                return true;
+            await using RaftLockHandle? turn = await BackupSettings.LockOf(client, "restore").TryAcquireAsync(default, token);
+            if (turn is not null) return await TryRestoreAsync(restore, place, token);
+            Notice("another silo restores the store");
+        }
+        catch (KeyValueException failure)
+            when (failure is OutcomeUnknownException or (UnavailableException and not StoreFullException))
+        {
+            if (nodes.Serving.IsCompleted) Notice($"{Reason}, but it does not answer ({failure.Message.TrimEnd('.')})");
+        }
+        return false;
+    }
+
+    private async Task<bool> TryRestoreAsync(StartRestore restore, string place, CancellationToken token)
+    {
+        Notice("this silo checks the backup that it will restore");
+        using var source = new BackupSource(place, settings.ReadKey());
+        if (await restore.RunAsync(source, settings.RestoreAt,
+            (backup, done, all) => Notice($"this silo has restored {done} of {all} rows of {backup.Path}"), token)
+            is not var (restored, rows)) return false;
+        if (restored is null) LogEmpty(logger, place);
+        else LogRestored(logger, rows, restored.Path, restored.Name);
+        return true;
+    }
+
+    private void Notice(string state)
+    {
+        nodes.WhyHeldBack = state;
+        if (TimeProvider.System.GetElapsedTime(_noticedAt) < NoticePeriod) return;
+        _noticedAt = TimeProvider.System.GetTimestamp();
+        LogWaiting(logger, state);
+    }
+
+    [LoggerMessage(340, LogLevel.Warning, "The store is new, and {Place} holds no backup. The store begins empty.")]
+    private static partial void LogEmpty(ILogger logger, string place);
+
+    [LoggerMessage(341, LogLevel.Warning, "The store was new, and now has the {Rows} rows of {Path} ({Backup}).")]
+    private static partial void LogRestored(ILogger logger, long rows, string path, string backup);
+
+    [LoggerMessage(342, LogLevel.Warning, "This silo does not serve yet: {State}.")]
+    private static partial void LogWaiting(ILogger logger, string state);
+
+    [LoggerMessage(343, LogLevel.Warning, "This silo starts without checking for an unfinished restore: {Reason}")]
+    private static partial void LogNotChecked(ILogger logger, string reason);
+
+    [LoggerMessage(348, LogLevel.Warning, "The store has been written to before, so RestoreFrom restores nothing.")]
+    private static partial void LogServed(ILogger logger);
+}

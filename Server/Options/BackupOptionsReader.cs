@@ -1,0 +1,69 @@
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Backups;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Reads and checks the settings of backups and restores, for applications and for the silo program.</summary>
+internal static class BackupOptionsReader
+{
+    public const string To = "Backup:To", Every = "Backup:Every", Keep = "Backup:Keep", KeyFile = "Backup:KeyFile";
+    public const string RestoreFrom = "RestoreFrom", RestoreAt = "RestoreAt";
+
+    /// <summary>The keys directly in the section.</summary>
+    public static readonly IReadOnlyList<string> Keys = ["Backup", RestoreFrom, RestoreAt];
+
+    public static void Read(IConfigurationSection section, OrleansRaftSiloOptions options)
+    {
+        OrleansRaftBackupOptions backup = options.Backup;
+        (backup.To, backup.KeyFile, options.RestoreFrom) = (Text(To), Text(KeyFile), Text(RestoreFrom));
+        backup.Keep = Text(Keep) ?? backup.Keep;
+        backup.Every = Parse(Every, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.Every;
+        options.RestoreAt = Parse(RestoreAt, BackupTimes.ParseMoment, BackupTimes.MomentRule);
+        // If a key were misspelt and ignored, there would be no backups, or unencrypted ones.
+        string[] known = [To, Every, Keep, KeyFile];
+        options.ReadProblems.AddRange(section.GetSection("Backup").AsEnumerable()
+            .Where(setting => !string.IsNullOrEmpty(setting.Value)
+                && !known.Contains(setting.Key[(section.Path.Length + 1)..], StringComparer.OrdinalIgnoreCase))
+            .Select(setting => $"{setting.Key} is not a setting; those of backups are {string.Join(", ", known)}."));
+
+        string? Text(string key) => section[key] is { Length: > 0 } text ? text : null;
+
+        T? Parse<T>(string key, Func<string, T?> parse, string rule) where T : struct
+        {
+            T? value = Text(key) is { } text ? parse(text) : null;
+            if (value is null && Text(key) is { } bad)
+                options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(key, bad, rule));
+            return value;
+        }
+    }
+
+    public static IEnumerable<string> FindProblems(OrleansRaftSiloOptions options)
+    {
+        OrleansRaftBackupOptions backup = options.Backup;
+        // A URL is not quoted, because somebody may have put a secret into it.
+        foreach ((string key, string? place) in new[] { (To, backup.To), (RestoreFrom, options.RestoreFrom) })
+            if (place is not null && FindFailure(() => BackupPlace.Open(place).Dispose()) is { } why)
+                yield return $"{OrleansRaftSiloOptions.Section}:{key}: {why}.";
+        if (backup.KeyFile is { } file && FindFailure(() => BackupKey.Read(file)) is { } problem)
+            yield return $"{OrleansRaftSiloOptions.Section}:{KeyFile}: {problem.TrimEnd('.')}.";
+        if (!BackupTimes.IsInRange(backup.Every))
+            yield return OrleansRaftSiloOptions.Describe(Every, backup.Every, BackupTimes.SpanRule);
+        if (BackupTimes.ParseRetention(backup.Keep ?? "") is null)
+            yield return OrleansRaftSiloOptions.Describe(Keep, backup.Keep, BackupTimes.RetentionRule);
+        if (options is { RestoreAt: { } time, RestoreFrom: null })
+            yield return OrleansRaftSiloOptions.Describe(RestoreAt, $"{time.UtcDateTime:s}Z", $"left out without {RestoreFrom}");
+    }
+
+    private static string? FindFailure(Action open)
+    {
+        try
+        {
+            open();
+            return null;
+        }
+        catch (BackupException failure)
+        {
+            return failure.Message;
+        }
+    }
+}

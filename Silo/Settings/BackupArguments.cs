@@ -1,0 +1,30 @@
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Silo;
+
+/// <summary>The options for backups and restores. They are read as in an application's silo.</summary>
+internal static class BackupArguments
+{
+    public static readonly IReadOnlyList<(string Key, string Option, string Description)> All =
+    [
+        (BackupOptionsReader.To, "--backup-to", "Where the cluster writes backups: a folder that all silos share, or "
+            + "s3://BUCKET/PREFIX (default: nowhere)."),
+        (BackupOptionsReader.Every, "--backup-every", "The time between two backups, such as 5m (default 1h)."),
+        (BackupOptionsReader.Keep, "--backup-keep", "How long backups stay, or how many (default 7d)."),
+        (BackupOptionsReader.KeyFile, "--backup-key-file", "The file with the key that encrypts backups."),
+        (BackupOptionsReader.RestoreFrom, "--restore-from", "A place of backups, or one backup, from which a new "
+            + "cluster is restored before it serves."),
+        (BackupOptionsReader.RestoreAt, "--restore-at", "Restore the last backup up to this time, such as "
+            + "2026-03-01T14:30:00Z (default: the latest)."),
+    ];
+
+    /// <summary>Returns the default settings if there is a problem.</summary>
+    public static BackupSettings Read(IConfigurationSection section, out IReadOnlyList<string> problems)
+    {
+        var options = new OrleansRaftSiloOptions();
+        BackupOptionsReader.Read(section, options);
+        problems = [.. options.ReadProblems, .. BackupOptionsReader.FindProblems(options)];
+        return BackupSettings.Of(problems.Count == 0 ? options : new OrleansRaftSiloOptions());
+    }
+}

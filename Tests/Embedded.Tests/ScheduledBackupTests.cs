@@ -1,0 +1,208 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Embedded.Tests;
+
+/// <summary>What a silo does for each scheduled backup, with a real folder, and the commands that read it.</summary>
+public sealed class ScheduledBackupTests : ShellTests
+{
+    private readonly TemporaryCluster _cluster = new();
+    private ScheduleRecord _record = new(Guid.NewGuid());
+    private Retention _keep = new(Age: null, Count: 100);
+    private BackupKey? _key;
+
+    private string Place => PathOf("place");
+
+    private string[] Files => [.. Directory.GetFiles(Place, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+
+    [Fact]
+    public async Task A_chain_is_restored_as_of_its_end_or_of_an_earlier_time()
+    {
+        await LinesAsync("batch put A 1 put m 1 put z 1");
+        Assert.Equal((true, 3), await BackUpAsync());
+        await LinesAsync("batch del A put b 2");
+        Assert.Equal((false, 2), await BackUpAsync());
+        string time = $"{_record.Good!.Moment.UtcDateTime:O}";
+        await LinesAsync("put m 3");
+        Assert.Equal((false, 1), await BackUpAsync());
+        Assert.Matches("^(file .* restorable=yes .*\n){3}\\(3 backups\\)", (await RunAsync($"backups '{Place}'")).Output);
+        Assert.Matches("^backup store=.* kind=changes rows=1 .*\nchain .* files=3 ", (await RunAsync("backups")).Output);
+
+        await LinesAsync($"del --range '' ''\nrestore '{Place}' --at {time}");
+        await ExpectAsync(["scan '' '~'"], "b\t2", "m\t1", "z\t1", "(3 rows)");
+        await LinesAsync($"del --range '' ''\nrestore '{Files[^1]}'");
+        await ExpectAsync(["scan '' '~'"], "b\t2", "m\t3", "z\t1", "(3 rows)");
+        await ExpectErrorAsync("FileNotFound", $"restore '{Place}' --at 2001-01-01T00:00Z");
+    }
+
+    [Fact]
+    public async Task A_new_chain_begins_after_a_lost_file_or_a_new_key_and_old_chains_go_only_as_a_whole()
+    {
+        _keep = new Retention(Age: null, Count: 2);
+        await LinesAsync("put a 1");
+        for (int i = 0; i < 3; i++) Assert.Equal(i == 0, (await BackUpAsync()).IsFull);
+        Assert.Equal(3, Files.Length);
+        File.Delete(Files[1]);
+        Assert.True((await BackUpAsync()).IsFull);
+        _key = BackupKey.Parse([0xFF, .. new byte[31]]);
+        Assert.True((await BackUpAsync()).IsFull);
+        Assert.Equal(2, Files.Length);
+    }
+
+    [Fact]
+    public async Task A_store_that_began_empty_removes_nothing_and_is_not_restored_by_mistake()
+    {
+        _keep = new Retention(Age: null, Count: 1);
+        await LinesAsync("put a 1");
+        await BackUpAsync();
+        string first = Assert.Single(Files);
+        await LinesAsync("del a");
+        _record = new ScheduleRecord(Guid.NewGuid());
+        Assert.Equal((true, 0), await BackUpAsync());
+        Assert.Contains(first, Files);
+
+        Assert.Contains("several stores", await ExpectErrorAsync("BadArgument", $"restore '{Place}'"));
+        Assert.Contains("other files", await ExpectErrorAsync("FileNotFound", $"restore '{Folder}'"));
+        await LinesAsync($"restore '{Path.GetDirectoryName(first)}'");
+        await ExpectAsync(["get a"], "1");
+    }
+
+    [Fact]
+    public async Task A_place_that_fails_is_reported_and_used_again_when_it_works()
+    {
+        await File.WriteAllTextAsync(Place, "a file is in the way");
+        for (int attempt = 1; attempt <= 2; attempt++)
+        {
+            await AttemptAsync();
+            Assert.Equal(("FileFailed", attempt), (_record.Failure!.Code, _record.Failure.Attempts));
+        }
+        Assert.Contains(" failures=2 problem=", (await LinesAsync("status --health"))[^1]);
+        File.Delete(Place);
+        await BackUpAsync();
+    }
+
+    [Fact]
+    public async Task An_encrypted_backup_hides_its_rows_and_refuses_a_wrong_key_and_any_changed_byte()
+    {
+        byte[] secret = RandomNumberGenerator.GetBytes(32);
+        await File.WriteAllTextAsync(PathOf("key"), Convert.ToBase64String(secret) + "\r\n", Encoding.Unicode);
+        await File.WriteAllBytesAsync(PathOf("other"), [0xFF, .. secret[1..].Reverse()]);
+        _key = BackupKey.Parse(Encoding.ASCII.GetBytes(Convert.ToHexString(secret)));
+        await LinesAsync("put secret-key secret-value");
+        await BackUpAsync();
+        await LinesAsync("del secret-key");
+        byte[] sound = await File.ReadAllBytesAsync(Files[0]);
+        Assert.DoesNotContain("secret", Encoding.Latin1.GetString(sound));
+
+        await ExpectErrorAsync("BadKey", $"restore '{Place}'");
+        await ExpectErrorAsync("BadKey", $"restore '{Place}' --key-file '{PathOf("other")}'");
+        for (int i = 0; i < sound.Length; i++)
+        {
+            foreach (byte[] damaged in new[] { sound[..i], [.. sound[..i], (byte)(sound[i] ^ 1), .. sound[(i + 1)..]] })
+            {
+                await File.WriteAllBytesAsync(PathOf("damaged"), damaged);
+                Assert.Matches("^ERR Bad(Key|Backup)",
+                    (await RunAsync($"restore '{PathOf("damaged")}' --key-file '{PathOf("key")}'")).Output);
+            }
+        }
+        await ExpectAsync(["get secret-key"], "(nil)");
+        await LinesAsync($"restore '{Place}' --key-file '{PathOf("key")}'");
+        await ExpectAsync(["get secret-key"], "secret-value");
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Encryption.SegmentBytes - 1)]
+    [InlineData(Encryption.SegmentBytes)]
+    [InlineData((2 * Encryption.SegmentBytes) + 5)]
+    public async Task Encrypted_bytes_are_read_from_any_position_and_no_segment_can_be_dropped(int length)
+    {
+        BackupKey key = BackupKey.Parse([0xFF, .. new byte[31]])!;
+        byte[] content = RandomBytes(new Random(length), length, length);
+        await using var file = new FileStream(PathOf("file"), FileMode.Create);
+        var encryptor = new Encryptor(key, bytes => file.WriteAsync(bytes));
+        await encryptor.WriteAsync(content);
+        await encryptor.CompleteAsync();
+        foreach (int start in new[] { 0, length / 3, length })
+            Assert.Equal(content[start..], await ReadAsync(start));
+        if (length < Encryption.SegmentBytes) return;
+
+        foreach (int rest in new[] { Encryption.StoredSegmentBytes, Encryption.TagBytes })
+        {
+            file.SetLength(Encryption.HeaderBytes + rest);
+            await Assert.ThrowsAsync<BackupException>(() => ReadAsync(0));
+        }
+
+        async Task<byte[]> ReadAsync(int start)
+        {
+            IBackupBytes bytes = await DecryptedBytes.OpenAsync(new OpenFileBytes(file, "file"), key, default);
+            byte[] read = new byte[bytes.Length - start];
+            await bytes.ReadAsync(start, read, default);
+            return read;
+        }
+    }
+
+    [Fact]
+    public async Task A_prefix_is_restored_with_new_versions_after_it_was_shown()
+    {
+        await LinesAsync("batch put p/a 1 put p/b 1 put p/c 1 put q 1 put ~orleans/x 1");
+        await BackUpAsync();
+        await LinesAsync("batch put p/a 2 del p/b put p/d 2 put q 2 put ~orleans/x 2");
+        long before = (await Host.Store.ReadAsync("p/a"))!.Version;
+        await using IAsyncEnumerator<Change> watch = Host.Store.WatchAsync(KeyRange.Prefix("p/b")).GetAsyncEnumerator();
+        await watch.MoveNextAsync();
+
+        Assert.Matches("^overwrites p/a\nbackup .* rows=3 missing=1 different=1 equal=1\nNothing was written",
+            (await RunAsync($"restore '{Place}' --prefix p/")).Output);
+        await ExpectAsync(["get p/a"], "2");
+        await ExpectErrorAsync("BadArgument", $"restore '{Place}' --prefix ~orleans/x --yes");
+        await LinesAsync($"restore '{Place}' --prefix p/ --yes\nrestore '{Place}' --prefix '~' --yes");
+
+        await ExpectAsync(["get p/a", "get p/b", "get p/d", "get q", "get ~orleans/x"], "1", "1", "2", "2", "2");
+        Assert.True((await Host.Store.ReadAsync("p/c"))!.Version > before);
+        Assert.True(await watch.MoveNextAsync());
+        Assert.Equal(ChangeKind.Put, watch.Current.Kind);
+    }
+
+    [Theory]
+    [InlineData("90", 90)]
+    [InlineData("5m", 300)]
+    [InlineData("5 min", 300)]
+    [InlineData("7d", 604_800)]
+    [InlineData("00:05:00", 300)]
+    [InlineData("1.00:00:00", 86_400)]
+    [InlineData("24:00:00", null)]
+    [InlineData("0", null)]
+    [InlineData("5ms", null)]
+    [InlineData("2147483647d", null)]
+    public void A_period_is_understood_or_refused(string text, int? seconds) =>
+        Assert.Equal(seconds, (int?)BackupTimes.ParseSpan(text)?.TotalSeconds);
+
+    protected override Task<ShellHost> StartHostAsync() => _cluster.StartHostAsync();
+
+    protected override async Task StopHostAsync() => await _cluster.DisposeAsync();
+
+    private async Task<(bool IsFull, long Rows)> BackUpAsync()
+    {
+        await AttemptAsync();
+        Assert.Null(_record.Failure);
+        return (_record.Good!.IsFull, _record.Good.Rows);
+    }
+
+    private async Task AttemptAsync()
+    {
+        var client = (KvClient)_cluster.Cluster.Client;
+        // Groups tell their changes only at the newest feature level, which a count waits for.
+        await client.CountAsync(KeyRange.All);
+        await WriteRecordAsync();
+        using var place = new FolderPlace(Place);
+        _record = await new BackupTaker(client, place, () => _key, _keep, TimeProvider.System).RunAsync(_record, default);
+        await WriteRecordAsync();
+
+        async Task WriteRecordAsync() => Assert.True(await BackupRecords.Schedule.TryWriteAsync(
+            client, (await BackupRecords.Schedule.ReadAsync(client, default)).Stored, _record, default));
+    }
+}

@@ -1,0 +1,132 @@
+using System.Buffers.Binary;
+using System.Text;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Fuzz;
+
+/// <summary>A backup file, plain or encrypted.</summary>
+internal sealed class BackupFileTarget : FuzzTarget
+{
+    private static readonly BackupKey s_key = BackupKey.Parse([0xFF, .. new byte[31]])!;
+
+    public override string Name => "backup-file";
+
+    public override int Weight => 2;
+
+    public override bool IsChecksummed => true;
+
+    public override byte[] Generate(FuzzRandom random)
+    {
+        var head = new BackupHead(Guid.Empty, DateTimeOffset.UnixEpoch, HighestVersion: 9, Guid.Empty, "earlier")
+        {
+            Sections = random.OneIn(2) ? null : [new(default, random.Below(9)), new(FuzzBatches.Key(random), null)],
+        };
+        IEnumerable<BackupRow> rows = Enumerable.Range(0, random.Below(4)).Select(number => new BackupRow(
+            FuzzBatches.Family(random), new[] { (byte)number }, FuzzBatches.Value(random), random.Below(4), 0));
+        var file = new MemoryStream();
+        using var writer = new BackupWriter(random.OneIn(3) ? s_key : null, bytes => file.WriteAsync(bytes));
+        writer.WriteAsync(head, rows.ToAsyncEnumerable()).GetAwaiter().GetResult();
+        return file.ToArray();
+    }
+
+    public override byte[] Repair(byte[] input)
+    {
+        byte[] file = [.. input];
+        uint checksum = 0;
+        for (int start = 0, block = BackupFormat.Magic.Length + 4; block + 12 <= file.Length; start = block)
+        {
+            long end = block + 8L + BinaryPrimitives.ReadUInt32LittleEndian(file.AsSpan(block));
+            if (end + 4 > file.Length) break;
+            checksum = Crc32C.Append(checksum, file.AsSpan(start..(int)end));
+            BinaryPrimitives.WriteUInt32LittleEndian(file.AsSpan((int)end), checksum);
+            block = (int)end + 4;
+        }
+        return file;
+    }
+
+    public override Reading Read(byte[] input)
+    {
+        try
+        {
+            BackupKey? key = input.AsSpan().StartsWith(Encryption.Magic) ? s_key : null;
+            return new Reading(true, BackupFile.OpenAsync(new Bytes(input), key, default).GetAwaiter().GetResult()
+                .VerifyAsync(default).GetAwaiter().GetResult());
+        }
+        catch (BackupException)
+        {
+            return Reading.Refused;
+        }
+    }
+
+    /// <summary>A block with a sound checksum may claim the largest length.</summary>
+    public override long AllocationBound(int inputLength) => 3L * BackupFormat.MaxBlockBytes;
+
+    private sealed class Bytes(byte[] file) : IBackupBytes
+    {
+        public string Name => "input";
+
+        public long Length => file.Length;
+
+        public Task ReadAsync(long position, Memory<byte> target, CancellationToken token)
+        {
+            file.AsMemory((int)position, target.Length).CopyTo(target);
+            return Task.CompletedTask;
+        }
+    }
+}
+
+/// <summary>Everything else that backups parse. Each input goes to every parser, and one must accept it.</summary>
+internal sealed class BackupTextTarget : FuzzTarget
+{
+    private static readonly byte[][] s_valid =
+    [
+        .. new[]
+        {
+            "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00", "2026-03-01T14:30:00+02:00",
+            Convert.ToBase64String(new byte[32]), new string('a', 64), $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak",
+        }.Select(Encoding.UTF8.GetBytes),
+        BackupRecords.Restore.Encode(new RestoreRecord(Guid.Empty, 7, HasEnded: false)).ToArray(),
+        BackupRecords.Schedule.Encode(new ScheduleRecord(Guid.Empty)
+        {
+            Failure = new BackupFailure("BadKey", "why", 2),
+            Chains = [new ChainSummary(default, default, 1, 2)],
+        }).ToArray(),
+        new ChangeSummary(9, 1, 2, [KeyRange.Between("a", "b")]).Encode(),
+        new MaintenanceRequest(MaintenanceStep.ReadChanges, 1) { Earlier = 2 }.Encode().Batch.ToArray(),
+    ];
+
+    public override string Name => "backup-text";
+
+    public override int Weight => 2;
+
+    public override byte[] Generate(FuzzRandom random) => [.. s_valid[random.Below(s_valid.Length)]];
+
+    public override Reading Read(byte[] input)
+    {
+        string text = Encoding.UTF8.GetString(input);
+        object?[] read =
+        [
+            S3Address.Parse(text), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text), BackupKey.Parse(input),
+            StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
+            Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
+            Try(() => ChangeSummary.Decode(input)),
+        ];
+        return new Reading(read.Any(found => found is not null));
+    }
+
+    public override long AllocationBound(int inputLength) => 200_000 + (200L * inputLength);
+
+    private static object? Try(Func<object> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception refusal) when (refusal is BackupException or InvalidDataException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Applications with <c>Backup:To</c> and <c>RestoreFrom</c>.</summary>
+public sealed class RestoreAtStartTests : IAsyncLifetime
+{
+    private readonly ApplicationSilos _silos = new();
+
+    private string Place => Directory.CreateDirectory(_silos.DirectoryOf("backups")).FullName;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _silos.DisposeAsync();
+
+    [Fact]
+    public async Task A_new_cluster_is_restored_once_and_one_that_has_served_never()
+    {
+        IHost first = await StartAsync("first", Place);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        await WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+
+        IHost second = await _silos.StartAsync("second", options => options.RestoreFrom = Place);
+        Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+        await second.Get<IKeyValueStore>().DeleteAsync("a");
+        await _silos.StopAsync(second);
+        IHost other = await _silos.StartAsync("other");
+        await other.Get<IKeyValueStore>().PutAsync("b", "1");
+        await other.Get<IKeyValueStore>().DeleteAsync("b");
+        await _silos.StopAsync(other);
+
+        foreach (string served in new[] { "second", "other" })
+        {
+            IHost again = await _silos.StartAsync(served, options => options.RestoreFrom = Place);
+            Assert.Null(await again.Get<IKeyValueStore>().ReadAsync("a"));
+            await _silos.StopAsync(again);
+        }
+    }
+
+    [Fact]
+    public async Task A_source_that_cannot_be_read_stops_the_start_until_it_is_corrected()
+    {
+        string key = _silos.DirectoryOf("key");
+        await File.WriteAllTextAsync(key, Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        IHost first = await StartAsync("first", Place, key);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        await WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+
+        Assert.Contains("There is no folder", await RefusalAsync(options => options.RestoreFrom = Place + "-mistyped"));
+        Assert.Contains("is encrypted", await RefusalAsync(options => options.RestoreFrom = Place));
+        Assert.Contains("waits for its restore", await RefusalAsync(_ => { }));
+        IHost second = await StartAsync("second", Place, key);
+        Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+    }
+
+    [Fact]
+    public async Task An_unfinished_restore_resumes_and_no_silo_serves_without_it()
+    {
+        IHost first = await StartAsync("first", Place);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        GoodBackup backup = await WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+        IHost interrupted = await _silos.StartAsync("second");
+        await BackupRecords.Restore.TryWriteAsync(
+            interrupted.Get<IKeyValueStore>(), null, new RestoreRecord(backup.Id, 1L << 50, HasEnded: false), default);
+        await _silos.StopAsync(interrupted);
+
+        Assert.Contains("only a part of the backup", await RefusalAsync(_ => { }));
+        IHost second = await _silos.StartAsync("second", options => options.RestoreFrom = Place);
+        Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+    }
+
+    [Theory]
+    [InlineData("Backup:Evry=1m", "OrleansRaft:Backup:Evry is not a setting")]
+    [InlineData("Backup=/backups", "OrleansRaft:Backup is not a setting")]
+    [InlineData("Backup:Every=soon", "OrleansRaft:Backup:Every is 'soon'; it must be a time")]
+    [InlineData("Backup:Keep=0", "OrleansRaft:Backup:Keep is '0'; it must be a number of backups")]
+    [InlineData("Backup:To=s3://user:secret@bucket", "OrleansRaft:Backup:To: the place of backups must be")]
+    [InlineData("Backup:KeyFile=missing", "OrleansRaft:Backup:KeyFile: the key file 'missing' cannot be read")]
+    [InlineData("RestoreAt=2026-03-01 14:30", "OrleansRaft:RestoreAt is '2026-03-01T14:30:00Z'; it must be left out")]
+    public void A_bad_setting_is_refused(string setting, string message)
+    {
+        using IHost host = new HostBuilder().ConfigureAppConfiguration(configuration =>
+            Microsoft.Extensions.Configuration.CommandLineConfigurationExtensions.AddCommandLine(
+                configuration, [$"OrleansRaft:{setting}"])).UseOrleans(silo => silo.UseOrleansRaft()).Build();
+        Assert.StartsWith(message, Assert.Throws<OptionsValidationException>(
+            () => host.Get<IOptions<OrleansRaftSiloOptions>>().Value).Message);
+    }
+
+    [S3Fact]
+    public async Task Backups_go_to_S3_and_come_back_and_a_missing_bucket_degrades_only_the_health()
+    {
+        using var server = new S3Server();
+        await server.ReadyAsync();
+        IHost first = await _silos.StartAsync("first", options =>
+            (options.Backup.To, options.Backup.Every) = (server.PlaceOf("app", "missing"), TimeSpan.FromSeconds(1)));
+        // The full backup needs several parts.
+        byte[] value = RandomNumberGenerator.GetBytes(900_000);
+        for (int i = 0; i < 12; i++) await first.Get<IKeyValueStore>().PutAsync(new[] { (byte)i }, value);
+        await first.ReachAsync(HealthStatus.Degraded);
+        Assert.Contains("s3://missing/app failed", first.Get<OrleansRaftHealth>().WhyNotBackedUp);
+        await _silos.StopAsync(first);
+
+        first = await StartAsync("first", server.PlaceOf("app"));
+        await WaitForBackupAsync(first);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        Assert.False((await WaitForBackupAsync(first)).IsFull);
+        await _silos.StopAsync(first);
+
+        IKeyValueStore restored = (await StartAsync("second", server.PlaceOf("app"))).Get<IKeyValueStore>();
+        Assert.Equal("1", (await restored.ReadAsync("a"))?.Text);
+        Assert.Equal(value, (await restored.GetAsync(new byte[] { 11 }))?.ToArray());
+    }
+
+    /// <summary>Waits for a good backup whose moment is after now.</summary>
+    internal static async Task<GoodBackup> WaitForBackupAsync(IHost host)
+    {
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        GoodBackup? good = null;
+        await RaftTestCluster.WaitAsync("there is a new backup", async () => (good =
+            (await BackupRecords.Schedule.ReadAsync(host.Get<IKeyValueStore>(), default)).Record?.Good)?.Moment > now);
+        return good!;
+    }
+
+    private Task<IHost> StartAsync(string folder, string place, string? key = null) => _silos.StartAsync(folder, options =>
+        (options.RestoreFrom, options.Backup.To, options.Backup.KeyFile, options.Backup.Every) =
+            (place, place, key, TimeSpan.FromSeconds(1)));
+
+    private async Task<string> RefusalAsync(Action<OrleansRaftSiloOptions> configure) =>
+        (await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("second", configure))).Message;
+}
