@@ -6,7 +6,9 @@ using Amazon.S3.Model;
 
 namespace Orleans.Raft.Backups.S3;
 
-/// <summary>The objects below a prefix of a bucket. The SDK finds the credentials, and repeats failed requests.</summary>
+/// <summary>
+/// The objects below a prefix of a bucket. The SDK finds the credentials, and repeats failed requests.
+/// </summary>
 internal sealed class S3Place(S3Address address) : IBackupPlace
 {
     private const int MostReadAttempts = 3;
@@ -53,7 +55,8 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     public async Task PrepareAsync(string folder, bool mayCreate, CancellationToken token)
     {
         ListMultipartUploadsResponse open = await CallAsync((s3, limit) => s3.ListMultipartUploadsAsync(
-            new ListMultipartUploadsRequest { BucketName = address.Bucket, Prefix = address.KeyOf(folder) }, limit), token);
+            new ListMultipartUploadsRequest { BucketName = address.Bucket, Prefix = address.KeyOf(folder) }, limit),
+                token);
         // Not every server heeds the prefix.
         foreach (MultipartUpload upload in (open.MultipartUploads ?? [])
             .Where(upload => upload.Key.StartsWith(address.KeyOf(folder), StringComparison.Ordinal)))

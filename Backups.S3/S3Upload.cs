@@ -2,7 +2,9 @@ using Amazon.S3.Model;
 
 namespace Orleans.Raft.Backups.S3;
 
-/// <summary>Uploads one object of unknown length, with one part in memory. A small one takes a single request.</summary>
+/// <summary>
+/// Uploads one object of unknown length, with one part in memory. A small one takes a single request.
+/// </summary>
 internal sealed class S3Upload(S3Place place, string bucket, string key, CancellationToken token) : IDisposable
 {
     private readonly MemoryStream _part = new();
@@ -35,7 +37,13 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, Cancell
             return;
         }
         if (_part.Length > 0) await SendPartAsync();
-        var all = new CompleteMultipartUploadRequest { BucketName = bucket, Key = key, UploadId = _upload, PartETags = _parts };
+        var all = new CompleteMultipartUploadRequest
+        {
+            BucketName = bucket,
+            Key = key,
+            UploadId = _upload,
+            PartETags = _parts,
+        };
         await place.CallAsync((s3, limit) => s3.CompleteMultipartUploadAsync(all, limit), token);
     }
 

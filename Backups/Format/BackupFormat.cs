@@ -51,7 +51,9 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
     /// <summary>The backup from which that store was restored at its start; null if there is none.</summary>
     public Guid? RestoredFrom { get; init; }
 
-    /// <summary>What becomes of the earlier backup's rows. If null they all stay, unless this file names them.</summary>
+    /// <summary>
+    /// What becomes of the earlier backup's rows. If null they all stay, unless this file names them.
+    /// </summary>
     public IReadOnlyList<BackupSection>? Sections { get; init; }
 
     [JsonIgnore]
@@ -65,7 +67,8 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
         if (head.Sections is not { } sections) return head;
         bool areSound = sections is [{ Start.IsEmpty: true }, ..]
             && sections.All(section => section is { PassedMilliseconds: null or (>= 0 and < 1L << 50) })
-            && sections.Zip(sections.Skip(1)).All(two => two.First.Start.Span.SequenceCompareTo(two.Second.Start.Span) < 0);
+            && sections.Zip(sections.Skip(1)).All(two =>
+                two.First.Start.Span.SequenceCompareTo(two.Second.Start.Span) < 0);
         return areSound ? head : throw new JsonException("its sections are malformed");
     }
 

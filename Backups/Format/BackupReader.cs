@@ -31,7 +31,8 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
             throw new BackupException("BadBackup", $"'{file.Name}' is not a backup; name a file that `backup` wrote");
         uint version = await ReadNumberAsync();
         if (version is not (BackupFormat.FirstVersion or BackupFormat.SectionsVersion))
-            throw new BackupException("BadBackup", $"'{file.Name}' has format {version}, and this program reads formats "
+            throw new BackupException(
+                "BadBackup", $"'{file.Name}' has format {version}, and this program reads formats "
                 + $"up to {BackupFormat.SectionsVersion}; use the program that wrote it");
         try
         {
@@ -130,7 +131,8 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
         {
             if (_unread.IsEmpty)
             {
-                int wanted = (int)Math.Min(file.Length - _position, Math.Clamp(_position, LeastAheadBytes, _mostAheadBytes));
+                int wanted =
+                    (int)Math.Min(file.Length - _position, Math.Clamp(_position, LeastAheadBytes, _mostAheadBytes));
                 if (wanted == 0) throw Damaged("it is cut short");
                 if (_ahead.Length < wanted) _ahead = new byte[wanted];
                 await file.ReadAsync(_position, _unread = _ahead.AsMemory(0, wanted), token);
@@ -142,5 +144,6 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
     }
 
     private BackupException Damaged(string why) => new(
-        "BadBackup", $"'{file.Name}' is damaged at or before byte {_position}: {why}; use another copy or another backup");
+        "BadBackup",
+            $"'{file.Name}' is damaged at or before byte {_position}: {why}; use another copy or another backup");
 }

@@ -42,7 +42,8 @@ internal sealed class DecryptedBytes : IBackupBytes
             throw new BackupException("BadBackup",
                 $"'{stored.Name}' has an encryption that this program does not know; use the program that wrote it");
         if (key is null) throw new BackupException("BadKey", $"'{stored.Name}' is encrypted; name its key file");
-        return CryptographicOperations.FixedTimeEquals(Encryption.CheckOf(key, header), header.AsSpan(Encryption.SaltedBytes))
+        return CryptographicOperations.FixedTimeEquals(
+            Encryption.CheckOf(key, header), header.AsSpan(Encryption.SaltedBytes))
             ? new DecryptedBytes(stored, key, header)
             : throw new BackupException("BadKey",
                 $"'{stored.Name}' was encrypted with another key, or its first bytes are damaged");
@@ -66,7 +67,8 @@ internal sealed class DecryptedBytes : IBackupBytes
         using AesGcm cipher = Encryption.CipherOf(_key, _header);
         for (; !segments.IsEmpty; number++, skipped = 0)
         {
-            Span<byte> content = segments[..(Math.Min(segments.Length, Encryption.StoredSegmentBytes) - Encryption.TagBytes)];
+            Span<byte> content =
+                segments[..(Math.Min(segments.Length, Encryption.StoredSegmentBytes) - Encryption.TagBytes)];
             try
             {
                 cipher.Decrypt(Encryption.NonceOf(number, content.Length), content,

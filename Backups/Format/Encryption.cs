@@ -6,8 +6,8 @@ namespace Orleans.Raft.Backups;
 /// <summary>The layout of an encrypted file, version 1.</summary>
 /// <remarks>
 /// Each file has an AES-256-GCM key of its own, which HKDF derives from the secret and the first 44 bytes. A segment's
-/// nonce holds its number and whether it is the last, so segments cannot be swapped, dropped or added. The check tells a
-/// wrong key from damage. The layout gives each field's size in bytes.
+/// nonce holds its number and whether it is the last, so segments cannot be swapped, dropped or added. The check tells
+/// a wrong key from damage. The layout gives each field's size in bytes.
 /// <code>
 /// file    = magic 8, version 4, salt 32, check 16, segment* with 65,536 bytes, segment with fewer
 /// segment = encrypted bytes, tag 16

@@ -41,7 +41,8 @@ internal sealed record S3Address(string Bucket, string Prefix, Uri? Endpoint, st
         const string Scheme = "s3://";
         if (!text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)) return null;
         string[] parts = text[Scheme.Length..].Split('?', 2), path = parts[0].Split('/', 2);
-        if (path[0].Length == 0 || !path[0].All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_'))
+        if (path[0].Length == 0
+            || !path[0].All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_'))
             return null;
         S3Address? address = new(path[0], path is [_, var prefix] ? prefix.Trim('/') : "", null, null);
         foreach (string parameter in parts is [_, var query] ? query.Split('&') : [])

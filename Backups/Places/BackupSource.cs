@@ -44,7 +44,8 @@ internal sealed class BackupSource : IDisposable
         if (early is not [.., var last])
         {
             // Hidden files come from file systems and tools.
-            if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other) return null;
+            if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other)
+                return null;
             throw new BackupException("FileNotFound", all.Count > 0
                 ? $"the first backup in '{_place.Describe("")}' was taken at {all[0].Moment.UtcDateTime:s}Z, after "
                     + $"{latest!.Value.UtcDateTime:s}Z"

@@ -25,8 +25,11 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         {
             RequireRoot();
             var top = new DirectoryInfo(Describe(folder));
-            return !top.Exists ? [] : [.. FilesIn(top, isDeep).Where(file => file.Extension != Unfinished).Select(file =>
-                new PlacedFile(Path.GetRelativePath(_root, file.FullName).Replace(Path.DirectorySeparatorChar, '/'), file.Length))];
+            if (!top.Exists) return [];
+            return [.. from file in FilesIn(top, isDeep)
+                       where file.Extension != Unfinished
+                       let name = Path.GetRelativePath(_root, file.FullName).Replace(Path.DirectorySeparatorChar, '/')
+                       select new PlacedFile(name, file.Length)];
         }, token);
 
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
@@ -80,7 +83,8 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         }
     }
 
-    public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() => File.Delete(Describe(name)), token);
+    public Task DeleteAsync(string name, CancellationToken token) =>
+        CallAsync(() => File.Delete(Describe(name)), token);
 
     public void Dispose()
     {

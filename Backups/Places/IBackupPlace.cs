@@ -18,7 +18,9 @@ internal interface IBackupPlace : IDisposable
     Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token);
 
     /// <summary>Makes a folder ready for writing, and removes what interrupted writes have left in it.</summary>
-    /// <param name="mayCreate">Whether the place itself may be missing. Later that is a volume that is not mounted.</param>
+    /// <param name="mayCreate">
+    /// Whether the place itself may be missing. Later that is a volume that is not mounted.
+    /// </param>
     Task PrepareAsync(string folder, bool mayCreate, CancellationToken token);
 
     /// <summary>Writes a file, which appears only once it is complete and durable.</summary>

@@ -7,7 +7,9 @@ namespace Orleans.Raft.Backups;
 /// A scheduled backup, as its name describes it: <c>STORE/TIME-ID-full.bak</c> or <c>STORE/TIME-ID-since-ID.bak</c>.
 /// A list of names thus shows all chains.
 /// </summary>
-/// <param name="Folder">The folder of the store that wrote it, with its slash; empty if that is the place itself.</param>
+/// <param name="Folder">
+/// The folder of the store that wrote it, with its slash; empty if that is the place itself.
+/// </param>
 internal sealed partial record StoredBackup(PlacedFile File, string Folder, DateTimeOffset Moment, Guid Id, Guid? Since)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss.fff'Z'";

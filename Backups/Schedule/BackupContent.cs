@@ -33,7 +33,8 @@ internal sealed record BackupContent(BackupHead Head, IAsyncEnumerable<BackupRow
         BackupRows.Changes(BackupRows.Age(earlier.ReadAsync(token), Head.Moment - earlier.Head.Moment), Rows));
 
     private static IAsyncEnumerable<BackupRow> Filter(IAsyncEnumerable<BackupRow> rows) => rows.Where(row =>
-        row is { Family: ColumnFamily.Default, IsDeletion: false } && row.Key.Span.SequenceEqual(ClusterRestore.MarkerKey.Span)
+        row is { Family: ColumnFamily.Default, IsDeletion: false }
+            && row.Key.Span.SequenceEqual(ClusterRestore.MarkerKey.Span)
             ? throw Unfinished(System.Text.Encoding.UTF8.GetString(row.Value.Span))
             : !BackupRecords.Holds(row.Family, row.Key.Span));
 

@@ -82,7 +82,8 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
         return (await write.CommitAsync(token)).Committed;
     }
 
-    public ReadOnlyMemory<byte> Encode(T record) => (byte[])[Version, .. JsonSerializer.SerializeToUtf8Bytes(record, json)];
+    public ReadOnlyMemory<byte> Encode(T record) =>
+        (byte[])[Version, .. JsonSerializer.SerializeToUtf8Bytes(record, json)];
 
     /// <exception cref="BackupException">The bytes are not such a record.</exception>
     public T Decode(ReadOnlySpan<byte> stored)

@@ -2,7 +2,9 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Backups;
 
-/// <summary>Takes a store's scheduled backups: writes one, reads it back, and removes those that are outdated.</summary>
+/// <summary>
+/// Takes a store's scheduled backups: writes one, reads it back, and removes those that are outdated.
+/// </summary>
 /// <param name="readKey">Is called for each backup, so that a new key needs no restart.</param>
 internal sealed class BackupTaker(
     KvClient client, IBackupPlace place, Func<BackupKey?> readKey, Retention keep, TimeProvider time)
@@ -30,7 +32,8 @@ internal sealed class BackupTaker(
             // A full place may get room from this.
             BackupCatalog before = await RemoveOutdatedAsync(folder, record.Good, onlyLists: failures == 0, token);
             record = record with { Good = await TakeAsync(before, record.Good, token) };
-            return record with { Chains = Summarize(await RemoveOutdatedAsync(folder, record.Good, onlyLists: false, token)) };
+            BackupCatalog after = await RemoveOutdatedAsync(folder, record.Good, onlyLists: false, token);
+            return record with { Chains = Summarize(after) };
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
         {
@@ -86,7 +89,8 @@ internal sealed class BackupTaker(
                 DateTimeOffset least = catalog.All is [.., var latest] ? latest.Moment.AddMilliseconds(1) : default;
                 BackupHead head = content.Head.Moment < least ? content.Head with { Moment = least } : content.Head;
                 (long rows, long bytes) = await StoreAsync(content with { Head = head }, key, token);
-                return new GoodBackup(head.Id, image.Moment, head.Since is null, rows, bytes, time.GetElapsedTime(start));
+                return new GoodBackup(
+                    head.Id, image.Moment, head.Since is null, rows, bytes, time.GetElapsedTime(start));
             }
             catch (UnavailableException) when (attempt < MostAttempts)
             {
@@ -115,7 +119,8 @@ internal sealed class BackupTaker(
         }
     }
 
-    private async Task<(long Rows, long Bytes)> StoreAsync(BackupContent content, BackupKey? key, CancellationToken token)
+    private async Task<(long Rows, long Bytes)> StoreAsync(
+        BackupContent content, BackupKey? key, CancellationToken token)
     {
         string name = StoredBackup.NameOf(content.Head);
         (long rows, long length, long worksSince) = (0, 0, time.GetTimestamp());

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Orleans.Raft.Backups;
 
-/// <summary>Reads the times in settings and commands. Each method returns null for a text that breaks its rule.</summary>
+/// <summary>
+/// Reads the times in settings and commands. Each method returns null for a text that breaks its rule.
+/// </summary>
 internal static class BackupTimes
 {
     public const string SpanRule = "a time from 1 second to 10 years, such as 30s, 5m, 12h, 7d or 00:05:00";
@@ -10,7 +12,7 @@ internal static class BackupTimes
     public const string MomentRule = "a date and time such as 2026-03-01T14:30:00Z; without a zone it is UTC";
 
     private static readonly string[] s_moments =
-        [.. from time in new[] { "HH:mm:ss.FFFFFFF", "HH:mm" } from gap in new[] { "'T'", " " } select $"yyyy-MM-dd{gap}{time}K"];
+        ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK"];
 
     public static bool IsInRange(TimeSpan span) => span >= TimeSpan.FromSeconds(1) && span <= TimeSpan.FromDays(3653);
 
@@ -29,7 +31,8 @@ internal static class BackupTimes
         TimeSpan span = default;
         if (ParseNumber(number) is { } count) span = TimeSpan.FromSeconds(Math.Min(count * unit, int.MaxValue));
         // .NET would read "24:00:00" as 24 days.
-        else if (!TimeSpan.TryParseExact(text, [@"hh\:mm\:ss", @"d\.hh\:mm\:ss"], CultureInfo.InvariantCulture, out span))
+        else if (!TimeSpan.TryParseExact(
+            text, [@"hh\:mm\:ss", @"d\.hh\:mm\:ss"], CultureInfo.InvariantCulture, out span))
             return null;
         return IsInRange(span) ? span : null;
     }

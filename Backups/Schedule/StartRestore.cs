@@ -32,7 +32,8 @@ internal sealed class StartRestore(KvClient client)
     public async Task<string?> FindUnfinishedAsync(CancellationToken token) =>
         (await BackupRecords.Restore.ReadAsync(client, token)).Record switch
         {
-            { HasEnded: false, Backup: { } id } => $"the store holds only a part of the backup id={id:N}; give this silo "
+            { HasEnded: false, Backup: { } id } =>
+                $"the store holds only a part of the backup id={id:N}; give this silo "
                 + "the setting to finish its restore, or begin with empty data directories",
             { HasEnded: false } => "the store waits for its restore; give this silo the setting too, or set it to an "
                 + "empty folder on all silos to begin empty",
@@ -41,7 +42,9 @@ internal sealed class StartRestore(KvClient client)
 
     /// <summary>Chooses and checks a backup, or takes the one that was chosen before, and restores it.</summary>
     /// <param name="progress">Gets the backup, the rows that are done, and all its rows.</param>
-    /// <returns>The backup and its rows, with no backup if the source is empty; null if another silo was faster.</returns>
+    /// <returns>
+    /// The backup and its rows, with no backup if the source is empty; null if another silo was faster.
+    /// </returns>
     public async Task<(BackupFile? Backup, long Rows)?> RunAsync(BackupSource source, DateTimeOffset? latest,
         Action<BackupFile, long, long> progress, CancellationToken token)
     {

@@ -12,7 +12,8 @@ internal static class ScheduledBackups
     public static async Task BackUpAsync(ScalePlan plan, CancellationToken cancellationToken)
     {
         if (Directory.Exists(PlaceOf(plan))) Directory.Delete(PlaceOf(plan), recursive: true);
-        await using ScaleCluster cluster = await ScaleCluster.StartAsync(Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
+        await using ScaleCluster cluster =
+            await ScaleCluster.StartAsync(Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
             ["--backup-to", PlaceOf(plan), "--backup-every", "15s"], cancellationToken);
         var rows = new ScaleRows(cluster.Store, plan.Keys);
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
@@ -24,13 +25,15 @@ internal static class ScheduledBackups
         // The next backup is due at once. The ones after it leave some seconds between them.
         await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken);
         for (int second = 0; second < 8; second++) without.Add(await PutAsync());
-        Console.WriteLine($"p99 of {Callers} callers' puts, median of the seconds: {P99(during):0.0} ms during the full "
+        Console.WriteLine(
+            $"p99 of {Callers} callers' puts, median of the seconds: {P99(during):0.0} ms during the full "
             + $"backup, {P99(without):0.0} ms after it; {LargeStore.Errors([.. during, .. without])}");
 
         await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken);
         await Parallel.ForAsync(0, ChangedRows, new ParallelOptions { MaxDegreeOfParallelism = plan.Clients },
             (_, _) => new ValueTask(rows.UseAsync(putShare: 1)));
-        Console.WriteLine($"backup of changes: {Describe(await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken))}");
+        Console.WriteLine(
+            $"backup of changes: {Describe(await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken))}");
 
         Task<Measurement> PutAsync() => rows.RunAsync(Callers, TimeSpan.FromSeconds(1), putShare: 1, cancellationToken);
     }
@@ -57,14 +60,16 @@ internal static class ScheduledBackups
         $"{backup.Rows:N0} rows, {backup.Bytes / 1e6:N1} MB, written and verified in {backup.Took.TotalSeconds:0.0} s";
 
     /// <param name="since">Null for any backup other than the present one.</param>
-    private static async Task<GoodBackup> NextAsync(ScaleCluster cluster, DateTimeOffset? since, CancellationToken token)
+    private static async Task<GoodBackup> NextAsync(
+        ScaleCluster cluster, DateTimeOffset? since, CancellationToken token)
     {
         since ??= (await BackupRecords.Schedule.ReadAsync(cluster.Store, token)).Record?.Good?.Moment;
         while (true)
         {
             ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(cluster.Store, token)).Record;
             if (record?.Good is { } good && !(good.Moment <= since)) return good;
-            if (record?.Failure is { } failure && !(record.Attempted <= since)) throw new BenchException(failure.Message);
+            if (record?.Failure is { } failure && !(record.Attempted <= since))
+                throw new BenchException(failure.Message);
             await Task.Delay(200, token);
         }
     }

@@ -42,7 +42,8 @@ internal sealed class SiloStore : IAsyncDisposable
     public KvClient CreateRestoreClient() => CreateClient(_forRestore);
 
     private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
-        TaskScheduler.Default, _nodes.Options.Client, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+        TaskScheduler.Default, _nodes.Options.Client,
+            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
 
     /// <summary>
     /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This

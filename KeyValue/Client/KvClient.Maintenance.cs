@@ -18,7 +18,9 @@ public sealed partial class KvClient
         await RequireLevelAsync(what, deadline, token);
     }
 
-    /// <exception cref="UpgradeNeededException">The cluster has not reached <see cref="FeatureLevel.Ranges"/>.</exception>
+    /// <exception cref="UpgradeNeededException">
+    /// The cluster has not reached <see cref="FeatureLevel.Ranges"/>.
+    /// </exception>
     internal Task RequireNewestLevelAsync(string what, CancellationToken token) =>
         PrepareRangeAsync(what, KeyRange.All, ColumnFamily.Default, token);
 }

@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A part of the key space, up to the next section, and what a backup says of the earlier rows in it.</summary>
+/// <summary>
+/// A part of the key space, up to the next section, and what a backup says of the earlier rows in it.
+/// </summary>
 /// <param name="PassedMilliseconds">
 /// The earlier rows stay, with so much less time to live. If null they are gone, and the backup holds all rows.
 /// </param>

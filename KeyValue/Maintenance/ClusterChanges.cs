@@ -49,7 +49,9 @@ public sealed class ClusterChanges
         && _groups.Sum(group => group.PassedMilliseconds is null ? -group.KeyValueBytes : group.KeyValueBytes) >= 0;
 
     /// <summary>Reads the rows and deletions, instead of <see cref="ClusterImage.ReadAsync"/>.</summary>
-    /// <exception cref="UnavailableException">A group does not answer, or has lost its image or its changes.</exception>
+    /// <exception cref="UnavailableException">
+    /// A group does not answer, or has lost its image or its changes.
+    /// </exception>
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken = default) =>
         _image.ReadGroupsAsync(_earlier, number => _groups[number] switch
         {

@@ -92,7 +92,8 @@ public sealed class ClusterImage : IAsyncDisposable
     {
         if (_client.Ranges!.Level < FeatureLevel.Ranges) return null;
         var request = new MaintenanceRequest(MaintenanceStep.DescribeChanges, _id) { Earlier = earlier };
-        List<ChangeSummary> groups = await MaintenanceCalls.ForEachAsync(_images.Select(image => image.Descriptor.Group),
+        List<ChangeSummary> groups =
+            await MaintenanceCalls.ForEachAsync(_images.Select(image => image.Descriptor.Group),
             async group => ChangeSummary.Decode((await ReadPageAsync(group, request, cancellationToken)).Span));
         return new ClusterChanges(this, earlier, _images.Select(image => image.Descriptor), groups);
     }

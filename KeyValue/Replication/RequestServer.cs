@@ -197,7 +197,8 @@ internal sealed class RequestServer(
         {
             OperationKind? operation = Operation.KindOf(commands.Operation);
             if (commands.Session.IsNone && operation >= OperationKind.AdvanceTime) return true;
-            if ((Operation.IsLoad(operation) || operation == OperationKind.RaiseVersions) && kind != RequestKind.Restore)
+            if ((Operation.IsLoad(operation) || operation == OperationKind.RaiseVersions)
+                && kind != RequestKind.Restore)
                 return true;
         }
         return false;

@@ -27,7 +27,8 @@ internal sealed class ImageChanges
             ? new ImageChanges(image, periods[first..])
             : null;
 
-    public ChangeSummary Summarize(long keyValueBytes) => new(keyValueBytes, _passedMilliseconds, _keys.Length, _ranges);
+    public ChangeSummary Summarize(long keyValueBytes) =>
+        new(keyValueBytes, _passedMilliseconds, _keys.Length, _ranges);
 
     /// <summary>
     /// Like <see cref="ImagePage.Read"/>. The page holds all rows of the changed ranges, and outside these a row or a
@@ -55,7 +56,8 @@ internal sealed class ImageChanges
         List<KeyRange> united = [];
         foreach (KeyRange range in ranges.OrderBy(range => new ChangedKey(range.Start, default), ChangedKey.Order))
         {
-            ReadOnlyMemory<byte> start = range.Start.Span.SequenceCompareTo(group.Start) < 0 ? group.Start : range.Start;
+            ReadOnlyMemory<byte> start =
+                range.Start.Span.SequenceCompareTo(group.Start) < 0 ? group.Start : range.Start;
             ReadOnlyMemory<byte> end = EndsBefore(group.End, range.End.Span) ? group.End : range.End;
             if (!end.IsEmpty && end.Span.SequenceCompareTo(start.Span) <= 0) continue;
             if (united is not [.., var last] || (!last.End.IsEmpty && last.End.Span.SequenceCompareTo(start.Span) < 0))

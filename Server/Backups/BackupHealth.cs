@@ -7,7 +7,9 @@ namespace Orleans.Raft.Server;
 /// <summary>What this silo last read of the store's backups, for probes and metrics. Thread-safe.</summary>
 internal sealed class BackupHealth : IDisposable
 {
-    /// <summary>A backup may be this late, beyond twice its period and duration, before that counts as a problem.</summary>
+    /// <summary>
+    /// A backup may be this late, beyond twice its period and duration, before that counts as a problem.
+    /// </summary>
     private static readonly TimeSpan Allowance = TimeSpan.FromMinutes(5);
 
     private readonly BackupSettings _settings;
@@ -37,7 +39,9 @@ internal sealed class BackupHealth : IDisposable
             ? $"{Summary}, although one is due every {(long)_settings.Every.TotalSeconds} s"
             : null;
 
-    /// <summary>Counts from this silo's start while there is no good backup, so that an alert on it still fires.</summary>
+    /// <summary>
+    /// Counts from this silo's start while there is no good backup, so that an alert on it still fires.
+    /// </summary>
     private TimeSpan Age => TimeProvider.System.GetUtcNow() - (_record?.Good?.Moment ?? _started) is var age
         && age > TimeSpan.Zero ? age : TimeSpan.Zero;
 

@@ -26,7 +26,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        using var running = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, lifetime.ApplicationStopping);
+        using var running =
+            CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, lifetime.ApplicationStopping);
         try
         {
             await restore.ConfirmAsync(running.Token);
@@ -58,7 +59,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         {
             TimeSpan wait = UntilDue(health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record));
             if (wait > TimeSpan.Zero) return wait < LongestPause ? wait : LongestPause;
-            await using RaftLockHandle? turn = await BackupSettings.LockOf(store.Client, "backup").TryAcquireAsync(default, token);
+            await using RaftLockHandle? turn =
+                await BackupSettings.LockOf(store.Client, "backup").TryAcquireAsync(default, token);
             if (turn is null) return LongestPause;
             using var holding = CancellationTokenSource.CreateLinkedTokenSource(token, turn.HandleLostToken);
             await AttemptAsync(place, holding.Token);
@@ -70,7 +72,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         {
             // If this silo stops, another repeats the backup.
             if (!token.IsCancellationRequested)
-                LogPostponed(logger, failure is OperationCanceledException ? "This silo has lost its turn." : failure.Message);
+                LogPostponed(
+                    logger, failure is OperationCanceledException ? "This silo has lost its turn." : failure.Message);
             return LongestPause;
         }
     }
@@ -89,7 +92,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
 
     private async Task AttemptAsync(IBackupPlace place, CancellationToken token)
     {
-        (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(store.Client, token);
+        (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) =
+            await BackupRecords.Schedule.ReadAsync(store.Client, token);
         if (UntilDue(record) > TimeSpan.Zero) return;
         if (record is null)
         {
@@ -99,7 +103,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, Time);
         record = await taker.RunAsync(record with { Writer = nodes.SiloName }, token);
         if (record.Failure is { } failure) LogFailed(logger, record.Place!, failure.Message);
-        else LogTaken(logger, record.Good!.IsFull ? "full backup" : "backup of changes", record.Good.Rows, record.Place!);
+        else LogTaken(
+            logger, record.Good!.IsFull ? "full backup" : "backup of changes", record.Good.Rows, record.Place!);
         await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, record, token);
     }
 

@@ -10,11 +10,13 @@ internal sealed record BackupSettings(
 {
     /// <param name="options">Must be valid.</param>
     public static BackupSettings Of(OrleansRaftSiloOptions options) => new(options.Backup.To, options.Backup.Every,
-        BackupTimes.ParseRetention(options.Backup.Keep)!, options.Backup.KeyFile, options.RestoreFrom, options.RestoreAt);
+        BackupTimes.ParseRetention(options.Backup.Keep)!, options.Backup.KeyFile, options.RestoreFrom,
+            options.RestoreAt);
 
     /// <summary>A lock that no application's locks can meet.</summary>
     public static RaftLock LockOf(IKeyValueStore store, string name) =>
-        new RaftLockProvider(store, new OrleansRaftLockOptions { InstanceName = "orleans-raft:backups" }).CreateLock(name);
+        new RaftLockProvider(store, new OrleansRaftLockOptions { InstanceName = "orleans-raft:backups" })
+            .CreateLock(name);
 
     /// <exception cref="BackupException">The file no longer holds a key.</exception>
     public BackupKey? ReadKey() => KeyFile is null ? null : BackupKey.Read(KeyFile);

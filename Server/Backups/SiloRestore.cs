@@ -42,8 +42,9 @@ internal sealed partial class SiloRestore(
         }
     }
 
-    private static IOException Refuse(string why, Exception? cause = null) => new($"{OrleansRaftSiloOptions.Section}:"
-        + $"{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo does not start: {why.TrimEnd('.')}.", cause);
+    private static IOException Refuse(string why, Exception? cause = null) => new(
+        $"{OrleansRaftSiloOptions.Section}:{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo "
+        + $"does not start: {why.TrimEnd('.')}.", cause);
 
     private async Task RunAsync(CancellationToken token)
     {
@@ -94,9 +95,11 @@ internal sealed partial class SiloRestore(
         {
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);
             await nodes.Serving;
-            if (await restore.IsKnownToHaveEndedAsync(token) || !await restore.IsDueAsync(() => LogServed(logger), token))
+            if (await restore.IsKnownToHaveEndedAsync(token)
+                || !await restore.IsDueAsync(() => LogServed(logger), token))
                 return true;
-            await using RaftLockHandle? turn = await BackupSettings.LockOf(client, "restore").TryAcquireAsync(default, token);
+            await using RaftLockHandle? turn =
+                await BackupSettings.LockOf(client, "restore").TryAcquireAsync(default, token);
             if (turn is not null) return await TryRestoreAsync(restore, place, token);
             Notice("another silo restores the store");
         }

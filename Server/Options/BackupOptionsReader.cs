@@ -51,7 +51,8 @@ internal static class BackupOptionsReader
         if (BackupTimes.ParseRetention(backup.Keep ?? "") is null)
             yield return OrleansRaftSiloOptions.Describe(Keep, backup.Keep, BackupTimes.RetentionRule);
         if (options is { RestoreAt: { } time, RestoreFrom: null })
-            yield return OrleansRaftSiloOptions.Describe(RestoreAt, $"{time.UtcDateTime:s}Z", $"left out without {RestoreFrom}");
+            yield return OrleansRaftSiloOptions.Describe(
+                RestoreAt, $"{time.UtcDateTime:s}Z", $"left out without {RestoreFrom}");
     }
 
     private static string? FindFailure(Action open)

@@ -30,7 +30,8 @@ internal sealed class BackupsCommand : ShellCommand
         ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(context.Store, cancellationToken)).Record;
         if (record is not null) context.Output.Line(Describe(record, context.Options.TimeProvider.GetUtcNow()));
         foreach (ChainSummary chain in record?.Chains ?? [])
-            context.Output.Line($"chain first={Time(chain.First)} last={Time(chain.Last)} files={chain.Files} bytes={chain.Bytes}");
+            context.Output.Line(
+                $"chain first={Time(chain.First)} last={Time(chain.Last)} files={chain.Files} bytes={chain.Bytes}");
         context.Output.Line($"({record?.Chains?.Sum(chain => chain.Files) ?? 0} backups)");
     }
 
@@ -57,8 +58,10 @@ internal sealed class BackupsCommand : ShellCommand
         }
         foreach (StoredBackup backup in catalog.All)
         {
-            output.Line($"file taken={Time(backup.Moment)} kind={Kind(backup.Since is null)} bytes={backup.File.Length} "
-                + $"restorable={(catalog.IsWhole(backup) ? "yes" : "no")} path={Fields.Of(place.Describe(backup.File.Name))}");
+            output.Line(
+                $"file taken={Time(backup.Moment)} kind={Kind(backup.Since is null)} bytes={backup.File.Length} "
+                + $"restorable={(catalog.IsWhole(backup) ? "yes" : "no")} "
+                + $"path={Fields.Of(place.Describe(backup.File.Name))}");
         }
         output.Line($"({catalog.All.Count} backups)");
     }

@@ -50,7 +50,8 @@ internal sealed class PrefixRestore(IKeyValueStore store, IBackup backup, ReadOn
             var writes = new StoreTransaction(store);
             foreach (BackupRow row in rows)
             {
-                TimeSpan? left = row.TimeToLiveMilliseconds == 0 ? null : TimeSpan.FromMilliseconds(row.TimeToLiveMilliseconds);
+                TimeSpan? left =
+                    row.TimeToLiveMilliseconds == 0 ? null : TimeSpan.FromMilliseconds(row.TimeToLiveMilliseconds);
                 writes.Put(row.Key, row.Value, left, row.Family);
             }
             await writes.CommitAsync(token);

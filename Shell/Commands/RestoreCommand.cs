@@ -7,7 +7,8 @@ internal sealed class RestoreCommand : ShellCommand
 {
     public override string Name => "restore";
 
-    public override string Usage => "restore FILE|PLACE|- [FILE ...] [--at TIME] [--key-file FILE] [--prefix P [--yes]]";
+    public override string Usage =>
+        "restore FILE|PLACE|- [FILE ...] [--at TIME] [--key-file FILE] [--prefix P [--yes]]";
 
     public override string Summary => "Fills a new, empty cluster from a backup, if all of the backup is sound.";
 
@@ -54,7 +55,8 @@ internal sealed class RestoreCommand : ShellCommand
     private static DateTimeOffset? ReadTime(CommandArguments arguments, BackupSource? source)
     {
         if (arguments.Option("at") is not { } time) return null;
-        if (source is null) throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
+        if (source is null)
+            throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
         return BackupTimes.ParseMoment(time.ToText("--at"))
             ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
     }
@@ -71,7 +73,8 @@ internal sealed class RestoreCommand : ShellCommand
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new ShellException("FileFailed", $"the backup cannot be read: {failure.Message}; nothing was written");
+            throw new ShellException(
+                "FileFailed", $"the backup cannot be read: {failure.Message}; nothing was written");
         }
         if (!writes)
         {

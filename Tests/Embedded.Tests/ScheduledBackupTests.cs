@@ -16,7 +16,8 @@ public sealed class ScheduledBackupTests : ShellTests
 
     private string Place => PathOf("place");
 
-    private string[] Files => [.. Directory.GetFiles(Place, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+    private string[] Files =>
+        [.. Directory.GetFiles(Place, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
 
     [Fact]
     public async Task A_chain_is_restored_as_of_its_end_or_of_an_earlier_time()
@@ -28,8 +29,10 @@ public sealed class ScheduledBackupTests : ShellTests
         string time = $"{_record.Good!.Moment.UtcDateTime:O}";
         await LinesAsync("put m 3");
         Assert.Equal((false, 1), await BackUpAsync());
-        Assert.Matches("^(file .* restorable=yes .*\n){3}\\(3 backups\\)", (await RunAsync($"backups '{Place}'")).Output);
-        Assert.Matches("^backup store=.* kind=changes rows=1 .*\nchain .* files=3 ", (await RunAsync("backups")).Output);
+        Assert.Matches(
+            "^(file .* restorable=yes .*\n){3}\\(3 backups\\)", (await RunAsync($"backups '{Place}'")).Output);
+        Assert.Matches(
+            "^backup store=.* kind=changes rows=1 .*\nchain .* files=3 ", (await RunAsync("backups")).Output);
 
         await LinesAsync($"del --range '' ''\nrestore '{Place}' --at {time}");
         await ExpectAsync(["scan '' '~'"], "b\t2", "m\t1", "z\t1", "(3 rows)");
@@ -199,7 +202,8 @@ public sealed class ScheduledBackupTests : ShellTests
         await client.CountAsync(KeyRange.All);
         await WriteRecordAsync();
         using var place = new FolderPlace(Place);
-        _record = await new BackupTaker(client, place, () => _key, _keep, TimeProvider.System).RunAsync(_record, default);
+        _record =
+            await new BackupTaker(client, place, () => _key, _keep, TimeProvider.System).RunAsync(_record, default);
         await WriteRecordAsync();
 
         async Task WriteRecordAsync() => Assert.True(await BackupRecords.Schedule.TryWriteAsync(

@@ -33,7 +33,8 @@ public sealed partial class OptionsDocumentTests
     public void The_options_for_TLS_access_and_backups_stand_beside_their_keys_in_the_settings()
     {
         string settings = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"));
-        Assert.All(BackupArguments.All, option => Assert.Matches($@"`{option.Key.Split(':')[^1]}` .*`{option.Option}`", settings));
+        Assert.All(BackupArguments.All, option =>
+            Assert.Matches($@"`{option.Key.Split(':')[^1]}` .*`{option.Option}`", settings));
         Assert.All(SecuritySettings.All,
             option => Assert.Contains($"| `{option.Key}` | `{option.Option}` |", settings, StringComparison.Ordinal));
     }

@@ -58,7 +58,8 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, Word? keyFile, Canc
             // Opening a pipe would wait for a writer.
             if (!File.Exists(path) || !(UnixFile.Of(path)?.IsOrdinary ?? new FileInfo(path).Length > 0)) return null;
             await using FileStream file = File.OpenRead(path);
-            return _ids[path] = (await BackupFile.OpenAsync(new OpenFileBytes(file, path), Key, cancellationToken)).Head.Id;
+            return _ids[path] =
+                (await BackupFile.OpenAsync(new OpenFileBytes(file, path), Key, cancellationToken)).Head.Id;
         }
         catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException)
         {

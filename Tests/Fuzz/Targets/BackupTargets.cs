@@ -84,8 +84,9 @@ internal sealed class BackupTextTarget : FuzzTarget
     [
         .. new[]
         {
-            "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00", "2026-03-01T14:30:00+02:00",
-            Convert.ToBase64String(new byte[32]), new string('a', 64), $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak",
+            "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00",
+            "2026-03-01T14:30:00+02:00", Convert.ToBase64String(new byte[32]), new string('a', 64),
+            $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak",
         }.Select(Encoding.UTF8.GetBytes),
         BackupRecords.Restore.Encode(new RestoreRecord(Guid.Empty, 7, HasEnded: false)).ToArray(),
         BackupRecords.Schedule.Encode(new ScheduleRecord(Guid.Empty)
@@ -108,8 +109,8 @@ internal sealed class BackupTextTarget : FuzzTarget
         string text = Encoding.UTF8.GetString(input);
         object?[] read =
         [
-            S3Address.Parse(text), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text), BackupKey.Parse(input),
-            StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
+            S3Address.Parse(text), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text),
+            BackupKey.Parse(input), StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
             Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
             Try(() => ChangeSummary.Decode(input)),
         ];

@@ -164,7 +164,8 @@ public sealed class CheckpointTests
         (StoreCluster cluster, NodeName node) = (stage.Cluster, stage.FirstNode);
         stage.Put("a", "1");
         stage.Checkpoint(node);
-        cluster.Run(() => stage.Client.Transaction().Put("x", "brief", Seconds(9)).Put("y", "1", Seconds(8)).CommitAsync());
+        cluster.Run(() =>
+            stage.Client.Transaction().Put("x", "brief", Seconds(9)).Put("y", "1", Seconds(8)).CommitAsync());
         cluster.Disks[node].HangFlushes("snapshots");
         stage.BeginCheckpoint(node);
         cluster.RunFor(Seconds(0.1));

@@ -129,7 +129,8 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         return good!;
     }
 
-    private Task<IHost> StartAsync(string folder, string place, string? key = null) => _silos.StartAsync(folder, options =>
+    private Task<IHost> StartAsync(string folder, string place, string? key = null) =>
+        _silos.StartAsync(folder, options =>
         (options.RestoreFrom, options.Backup.To, options.Backup.KeyFile, options.Backup.Every) =
             (place, place, key, TimeSpan.FromSeconds(1)));
 

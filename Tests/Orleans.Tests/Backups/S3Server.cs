@@ -33,8 +33,9 @@ internal sealed class S3Server : IDisposable
         // The shell ends the server when this process closes its input, however that happens.
         _process = Process.Start(new ProcessStartInfo("sh",
         [
-            "-c", "\"$@\" >log 2>&1 </dev/null & read _; kill -9 $!; wait", "sh", Program!, "server", "-s3", $"-dir={_directory}",
-            "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none", $"-s3.config={users}",
+            "-c", "\"$@\" >log 2>&1 </dev/null & read _; kill -9 $!; wait", "sh", Program!, "server", "-s3",
+            $"-dir={_directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
+            "-master.peers=none", $"-s3.config={users}",
             $"-s3.port={_port}", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64", "-volume.max=100",
             $"-s3.localSocket={_directory}/s3", $"-filer.localSocket={_directory}/filer", "-volume.minFreeSpace=0",
             .. ports.Select(name => $"-{name}={ReservedPorts.Next()}"),
@@ -42,7 +43,8 @@ internal sealed class S3Server : IDisposable
         { WorkingDirectory = _directory, RedirectStandardInput = true })!;
     }
 
-    public static string? Program { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+    public static string? Program { get; } =
+        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         .Select(folder => Path.Combine(folder, "weed")).FirstOrDefault(File.Exists);
 
     private string Endpoint => $"http://127.0.0.1:{_port}";

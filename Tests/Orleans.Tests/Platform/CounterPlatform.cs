@@ -87,7 +87,9 @@ internal sealed class CounterPlatform : IAsyncDisposable
     }
 
     /// <summary>Kills all silos at once and deletes their directories.</summary>
-    /// <param name="waitForBackupAsync">Runs while the calls go on. What was acknowledged before must come back.</param>
+    /// <param name="waitForBackupAsync">
+    /// Runs while the calls go on. What was acknowledged before must come back.
+    /// </param>
     public async Task DestroyAsync(Func<Task> waitForBackupAsync)
     {
         await RaftTestCluster.WaitAsync("every counter has counted", () => Task.FromResult(_acknowledged.Min() > 0));

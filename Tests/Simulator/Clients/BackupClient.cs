@@ -45,7 +45,8 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
         (BackupRow[] all, string? difference) = await _chain.AddAsync(image);
         if (difference is not null) violation(difference);
         List<(string Key, string Value)> rows =
-            [.. all.Select(row => (Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)))];
+            [.. all.Select(row =>
+                (Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)))];
         foreach (string kind in AccountKinds)
         {
             var accounts = rows.FindAll(row => row.Key.Contains(kind, StringComparison.Ordinal));
