@@ -42,7 +42,7 @@ internal sealed class NodeLifeCycle
             bool mayServe = !HasMetaMajority() && _node.OwnGroups.Count > 0;
             lock (_lock)
             {
-                return _isFilled || (mayServe && !_notice.IsNew) ? null
+                return _isFilled || (mayServe && _notice is { IsNew: false, IsStopping: false }) ? null
                     : _outlook?.WhyWait ?? "the controller has not answered yet";
             }
         }

@@ -33,6 +33,22 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public void A_new_node_that_stops_before_it_is_filled_never_says_that_it_is()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        stage.Stop(Node(1));
+        cluster.StartJoiningNode(Node(4));
+        cluster.RunUntil(() => cluster.IsFormed(Node(4)) && cluster.Nodes[Node(4)].OwnGroups.Count > 0, Seconds(30),
+            "the first replica arrives");
+        cluster.CrashNode(Node(2));
+        cluster.CrashNode(Node(3));
+        cluster.BeginStop(Node(4), Seconds(5));
+        cluster.RunFor(Seconds(10));
+        Assert.NotNull(cluster.Nodes[Node(4)].WhyNotFilled);
+    }
+
+    [Fact]
     public void Every_node_is_replaced_by_one_that_starts_first()
     {
         var stage = new PlatformStage(nodes: 3);
