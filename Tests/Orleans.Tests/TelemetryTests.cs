@@ -5,6 +5,7 @@ using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -29,6 +30,8 @@ public sealed partial class TelemetryTests
         listener.SetMeasurementEventCallback<long>((instrument, value, _, _) => Add(instrument, value));
         listener.SetMeasurementEventCallback<double>((instrument, value, _, _) => Add(instrument, value));
         listener.Start();
+        // Only a silo with scheduled backups has their metrics.
+        using var backups = new BackupHealth(BackupSettings.Of(new OrleansRaftSiloOptions { Backup = { To = "any" } }));
         var cluster = new RaftTestCluster();
         await cluster.InitializeAsync();
         try

@@ -21,7 +21,7 @@ internal static class FuzzLines
             return words.Count == 0
                 || !(words[0].Equals("import"u8) || words[0].Equals("export"u8) || words[0].Equals("bench"u8)
                     || words[0].Equals("backup"u8) || words[0].Equals("restore"u8) || words[0].Equals("wait"u8)
-                    || words.Any(word => word.Bytes.Span.StartsWith("--file"u8)));
+                    || words[0].Equals("backups"u8) || words.Any(word => word.Bytes.Span.StartsWith("--file"u8)));
         }
         catch (ShellException)
         {
