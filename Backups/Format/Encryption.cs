@@ -24,9 +24,9 @@ internal static class Encryption
 
     public static ReadOnlySpan<byte> Magic => "ORAFTENC"u8;
 
-    public static byte[] NewHeader(BackupKey key)
+    public static byte[] NewHeader(BackupKey key, byte[]? salt)
     {
-        byte[] salted = [.. Magic, Version, 0, 0, 0, .. RandomNumberGenerator.GetBytes(32)];
+        byte[] salted = [.. Magic, Version, 0, 0, 0, .. salt ?? RandomNumberGenerator.GetBytes(32)];
         return [.. salted, .. CheckOf(key, salted)];
     }
 
@@ -47,9 +47,10 @@ internal static class Encryption
 
 /// <summary>Encrypts a file while it is written.</summary>
 /// <param name="write">Takes the next bytes of the encrypted file.</param>
-internal sealed class Encryptor(BackupKey key, Func<ReadOnlyMemory<byte>, ValueTask> write)
+/// <param name="salt">Only for tests that must repeat a file. Two files with one salt give away their content.</param>
+internal sealed class Encryptor(BackupKey key, Func<ReadOnlyMemory<byte>, ValueTask> write, byte[]? salt = null)
 {
-    private readonly byte[] _header = Encryption.NewHeader(key);
+    private readonly byte[] _header = Encryption.NewHeader(key, salt);
     private readonly byte[] _segment = new byte[Encryption.StoredSegmentBytes];
     private int _filled;
     private long _number;

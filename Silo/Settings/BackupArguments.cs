@@ -24,7 +24,13 @@ internal static class BackupArguments
     {
         var options = new OrleansRaftSiloOptions();
         BackupOptionsReader.Read(section, options);
-        problems = [.. options.ReadProblems, .. BackupOptionsReader.FindProblems(options)];
+        problems = [.. options.ReadProblems.Concat(BackupOptionsReader.FindProblems(options)).Select(NameOption)];
         return BackupSettings.Of(problems.Count == 0 ? options : new OrleansRaftSiloOptions());
     }
+
+    /// <summary>Puts the option behind the key with which a problem begins, as the other settings do.</summary>
+    private static string NameOption(string problem) => All.Aggregate(problem, (text, setting) =>
+        $"{SiloSettings.Section}:{setting.Key}" is var key && text.StartsWith(key, StringComparison.Ordinal)
+            ? text.Insert(key.Length, $" ({setting.Option})")
+            : text);
 }

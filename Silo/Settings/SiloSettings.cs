@@ -67,7 +67,7 @@ internal sealed record SiloSettings
         ("MemoryLimit", "--memory-limit", "The most memory that the store may use, in MiB (default: three quarters " +
             "of the heap's limit, or a quarter with rows on disk)."),
         ("Engine", "--engine", "Where the silo keeps its rows: Disk or Memory. A directory of the other engine is " +
-            "converted (default: a directory keeps its engine)."),
+            "converted (default: Disk for a new directory; others keep theirs)."),
         ("LogSegment", "--log-segment", "The size of one file of the silo's log, in MiB (default 32)."),
         ("SnapshotAfter", "--snapshot-after", "How much a group's log grows until the next snapshot, in MiB "
             + "(default 32)."),

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Client;
 using Orleans.Raft.Fuzz;
 using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
 using Orleans.Raft.Testing;
 using Orleans.Runtime;
@@ -179,6 +180,9 @@ public sealed class FuzzTests(ITestOutputHelper output)
         private static bool NamesItsKey(string problem) => SiloSettings.All.Any(option =>
             problem.StartsWith($"{SiloSettings.Section}:{option.Key} ({option.Option}) is '",
                 StringComparison.Ordinal))
+            // A place of backups may hold a secret, so its value is omitted. A misspelt key below Backup is named too.
+            || BackupOptionsReader.Keys.Any(key =>
+                problem.StartsWith($"{SiloSettings.Section}:{key}", StringComparison.OrdinalIgnoreCase))
             // A problem with a security setting names the key, even a misspelt one, but omits the value.
             || Grains.SiloProtection.IsSecurityKey(problem[(SiloSettings.Section.Length + 1)..]);
     }

@@ -21,14 +21,14 @@ internal sealed class BackupFileTarget : FuzzTarget
     {
         var head = new BackupHead(Guid.Empty, DateTimeOffset.UnixEpoch, HighestVersion: 9, Guid.Empty, "earlier")
         {
-            Sections = random.OneIn(2) ? null : [new(default, random.Below(9)), new(FuzzBatches.Key(random), null)],
+            Sections = random.OneIn(2) ? null : [new(default, random.Below(9)), new(new byte[] { 1 }, null)],
         };
         IEnumerable<BackupRow> rows = Enumerable.Range(0, random.Below(4)).Select(number => new BackupRow(
             FuzzBatches.Family(random), new[] { (byte)number }, FuzzBatches.Value(random), random.Below(4), 0));
         var file = new MemoryStream();
-        using var writer = new BackupWriter(random.OneIn(3) ? s_key : null, bytes => file.WriteAsync(bytes));
+        using var writer = new BackupWriter(key: null, bytes => file.WriteAsync(bytes));
         writer.WriteAsync(head, rows.ToAsyncEnumerable()).GetAwaiter().GetResult();
-        return file.ToArray();
+        return random.OneIn(3) ? EncryptAsync(file.ToArray()).GetAwaiter().GetResult() : file.ToArray();
     }
 
     public override byte[] Repair(byte[] input)
@@ -62,6 +62,15 @@ internal sealed class BackupFileTarget : FuzzTarget
 
     /// <summary>A block with a sound checksum may claim the largest length.</summary>
     public override long AllocationBound(int inputLength) => 3L * BackupFormat.MaxBlockBytes;
+
+    private static async Task<byte[]> EncryptAsync(byte[] plain)
+    {
+        var file = new MemoryStream();
+        var encryptor = new Encryptor(s_key, bytes => file.WriteAsync(bytes), salt: new byte[32]);
+        await encryptor.WriteAsync(plain);
+        await encryptor.CompleteAsync();
+        return file.ToArray();
+    }
 
     private sealed class Bytes(byte[] file) : IBackupBytes
     {

@@ -242,6 +242,14 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
 
     private void CheckMiddle()
     {
+        // A row too many would show only as a wrong middle.
+        using (IRowView view = _rows.View())
+        using (var walk = new RowWalk(view))
+        {
+            int rows = 0;
+            for (bool found = walk.Seek([]); found; found = walk.MoveNext()) rows++;
+            Assert.True(rows <= _model.Count, "a row that is gone has returned");
+        }
         long Distance(byte[] key) =>
             Math.Abs(_model.Where(row => Order(row.Key, key) < 0).Sum(row => row.Bytes) - (_rows.KeyValueBytes / 2));
 

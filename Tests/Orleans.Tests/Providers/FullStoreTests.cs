@@ -19,8 +19,8 @@ public sealed class FullStoreTests
         var cluster = new RaftTestCluster
         {
             Silos = 1,
-            Configure = raft => (raft.Client, raft.Replica) =
-                (RaftTestCluster.Patient, raft.Replica with { MemoryLimitBytes = 16 << 20 }),
+            Configure = raft => (raft.Client, raft.Replica, raft.Engine) =
+                (RaftTestCluster.Patient, raft.Replica with { MemoryLimitBytes = 16 << 20 }, StoreEngine.Memory),
             ConfigureSilo = silo => AddProviders(silo, hasTransactionalStorage),
         };
         await cluster.InitializeAsync();

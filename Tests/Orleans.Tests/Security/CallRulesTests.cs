@@ -47,7 +47,7 @@ public sealed class CallRulesTests
     [Fact]
     public void One_unlisted_command_makes_its_whole_batch_need_an_administrator()
     {
-        Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20], Allowed(kind =>
+        Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20, 24], Allowed(kind =>
             CallRules.NamePrivileged(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
         Assert.NotNull(CallRules.NamePrivileged(Group, RequestKind.Write, [0xFF]));
     }
