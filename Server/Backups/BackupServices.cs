@@ -11,8 +11,7 @@ internal static class BackupServices
     {
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
         services.AddHostedService<BackupSchedule>();
-        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
-            store.WhyHeldBack = backups.RestoreFrom is null ? null : SiloRestore.Reason);
+        services.Configure<OrleansRaftOptions>(store => store.WhyHeldBack = SiloRestore.Reason);
     }
 
     public static HealthCheckRegistration Check() => new("orleans-raft-backup",

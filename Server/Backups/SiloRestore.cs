@@ -8,26 +8,42 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// This silo's part in the restore of a new store. Until that has ended, the silo passes on no request for data. One
-/// silo at a time does the work, and the others wait.
+/// silo at a time does the work, and the others wait. A silo without a source only checks that none is unfinished.
 /// </summary>
 internal sealed partial class SiloRestore(
-    BackupSettings settings, SiloNodes nodes, SiloStore store, ILogger<SiloRestore> logger)
+    BackupSettings settings, SiloNodes nodes, SiloStore store, StoreProgress progress, ILogger<SiloRestore> logger)
 {
     public const string Reason = "the store may have to be restored first";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HoldPeriod = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How long a silo without a source holds requests back for an answer that needs a majority.</summary>
+    private static readonly TimeSpan LongestHold = TimeSpan.FromMinutes(2);
 
     private readonly Lock _lock = new();
     private Task? _run;
     private volatile bool _isConfirmed;
     private long _noticedAt = TimeProvider.System.GetTimestamp();
 
+    public bool HasSource => settings.RestoreFrom is not null;
+
     /// <summary>Completes when the store may serve. The first call begins the work.</summary>
     /// <exception cref="IOException">The restore has failed.</exception>
     public Task EnsureAsync(CancellationToken token)
     {
         lock (_lock) return (_run ??= Task.Run(() => RunAsync(token), token)).WaitAsync(token);
+    }
+
+    /// <summary>
+    /// For a start that waits for other silos only if it may have to restore. <see cref="ConfirmAsync"/> reports what a
+    /// check finds later.
+    /// </summary>
+    public Task BeginAsync(CancellationToken token)
+    {
+        Task run = EnsureAsync(token);
+        return HasSource ? run : Task.CompletedTask;
     }
 
     /// <summary>Like <see cref="EnsureAsync"/>, but repeats a check that got no answer at the start until it has one.
@@ -50,8 +66,8 @@ internal sealed partial class SiloRestore(
     {
         if (settings.RestoreFrom is not { } place)
         {
+            await HoldDuringAsync(CheckAsync(token));
             await nodes.Serving.WaitAsync(token);
-            _isConfirmed = await TryCheckAsync(token);
             return;
         }
         await using KvClient client = store.CreateRestoreClient();
@@ -66,13 +82,46 @@ internal sealed partial class SiloRestore(
         }
     }
 
-    /// <summary>For a silo without the setting. A group without a majority must not keep it from starting.</summary>
+    /// <summary>
+    /// Holds requests back during the first check, but not while silos are missing: one group without a majority must
+    /// not keep this silo from serving the others.
+    /// </summary>
+    private async Task HoldDuringAsync(Task check)
+    {
+        long since = TimeProvider.System.GetTimestamp();
+        while (await Task.WhenAny(check, Task.Delay(HoldPeriod, CancellationToken.None)) != check)
+        {
+            bool areSilosMissing = progress.NeedsAbsentSilos;
+            if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
+            bool holds = !areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold;
+            nodes.WhyHeldBack = holds ? Reason : null;
+        }
+        nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
+        await check;
+    }
+
+    /// <summary>Checks until the store answers, or has not answered although all groups here have leaders.</summary>
+    private async Task CheckAsync(CancellationToken token)
+    {
+        while (nodes.FormedStore is null && !nodes.Serving.IsCompleted) await Task.Delay(HoldPeriod / 5, token);
+        while (true)
+        {
+            bool isLast = nodes.Serving.IsCompleted;
+            if (isLast) await nodes.Serving;
+            _isConfirmed = await TryCheckAsync(token);
+            if (_isConfirmed || isLast) return;
+            await Task.Delay(HoldPeriod, token);
+        }
+    }
+
+    /// <summary>For a silo without a source. A group without a majority must not keep it from starting.</summary>
     /// <returns>Whether the store has answered.</returns>
     private async Task<bool> TryCheckAsync(CancellationToken token)
     {
+        await using KvClient client = store.CreateRestoreClient();
         try
         {
-            if (await new StartRestore(store.Client).FindUnfinishedAsync(token) is not { } why) return true;
+            if (await new StartRestore(client).FindUnfinishedAsync(token) is not { } why) return true;
             nodes.WhyHeldBack = why;
             throw Refuse(why);
         }

@@ -25,9 +25,8 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         if (!nodes.Options.OutlivesGrains)
         {
             // Slots open only in this stage, so the start can wait for a restore no sooner.
-            if (nodes.WhyHeldBack is not null)
-                lifecycle.Subscribe("OrleansRaft.Restore", ServiceLifecycleStage.Active,
-                    services.GetRequiredService<SiloRestore>().EnsureAsync);
+            lifecycle.Subscribe("OrleansRaft.Restore", ServiceLifecycleStage.Active,
+                token => services.GetRequiredService<SiloRestore>().BeginAsync(token));
             return;
         }
         lifecycle.Subscribe("OrleansRaft.Store", ServiceLifecycleStage.RuntimeStorageServices,
@@ -71,7 +70,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
             return;
         }
         // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
-        if (Formation is null && nodes.WhyHeldBack is not null) await restore.EnsureAsync(cancellationToken);
+        if (Formation is null) await restore.BeginAsync(cancellationToken);
         if (Formation is not { IsRecovering: false } formation) return;
         await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
         await formation.RememberFormedAsync();

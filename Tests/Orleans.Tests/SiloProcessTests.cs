@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Orleans.Raft.Client;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -47,6 +49,36 @@ public sealed class SiloProcessTests : IDisposable
         Assert.Empty(output);
         Assert.StartsWith("ERR Start: ", OneLine(reason), StringComparison.Ordinal);
         Assert.Contains("nodes", reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_lost_its_disk_starts_only_once_it_can_restore_its_backups()
+    {
+        string place = Directory.CreateDirectory(Path.Combine(_directory, "backups")).FullName;
+        using (ProgramProcess silo =
+            ProgramProcess.Start("Silo", [.. Arguments("silo-1"), "--backup-to", place, "--backup-every", "1s"]))
+        {
+            Assert.Equal("ready silo-1", await silo.ReadLineAsync());
+            await using StoreClient client =
+                await StoreClient.ConnectAsync(builder => builder.UseGatewayHosts($"127.0.0.1:{_gatewayPort}"));
+            await client.Store.PutAsync("a", "1");
+            await RestoreAtStartTests.WaitForBackupOfAsync(client.Store);
+        }
+        Directory.Delete(Path.Combine(_directory, "silo-1"), recursive: true);
+
+        await ExpectRefusalAsync("There is no folder", "--restore-from", place + "-mistyped");
+        await ExpectRefusalAsync("waits for its restore");
+        using ProgramProcess restored = ProgramProcess.Start("Silo", [.. Arguments("silo-1"), "--restore-from", place]);
+        Assert.Equal("ready silo-1", await restored.ReadLineAsync());
+        Assert.Equal((0, "1\n", ""), await KvAsync("get", "a"));
+
+        async Task ExpectRefusalAsync(string reason, params string[] options)
+        {
+            (int code, string output, string errors) =
+                await ProgramProcess.RunAsync("Silo", [.. Arguments("silo-1"), .. options]);
+            Assert.Equal((2, ""), (code, output));
+            Assert.Contains(reason, errors, StringComparison.Ordinal);
+        }
     }
 
     /// <summary>Orleans distinguishes the runs of a silo by their start times, in whole seconds.</summary>

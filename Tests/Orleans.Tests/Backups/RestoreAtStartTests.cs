@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -72,9 +73,17 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
             interrupted.Get<IKeyValueStore>(), null, new RestoreRecord(backup.Id, 1L << 50, HasEnded: false), default);
         await _silos.StopAsync(interrupted);
 
-        Assert.Contains("only a part of the backup", await RefusalAsync(_ => { }));
+        Task? early = null;
+        Assert.Contains("only a part of the backup", await RefusalAsync(_ => { }, silo => silo.UseOrleansRaft()
+            .AddStartupTask((services, token) =>
+            {
+                early = services.GetRequiredService<IKeyValueStore>().PutAsync("early", "1", cancellationToken: token);
+                return Task.CompletedTask;
+            }, ServiceLifecycleStage.RuntimeInitialize)));
         IHost second = await _silos.StartAsync("second", options => options.RestoreFrom = Place);
         Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+        Assert.False(early!.IsCompletedSuccessfully);
+        Assert.Null(await second.Get<IKeyValueStore>().ReadAsync("early"));
     }
 
     [Theory]
@@ -119,13 +128,15 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Equal(value, (await restored.GetAsync(new byte[] { 11 }))?.ToArray());
     }
 
+    internal static Task<GoodBackup> WaitForBackupAsync(IHost host) => WaitForBackupOfAsync(host.Get<IKeyValueStore>());
+
     /// <summary>Waits for a good backup whose moment is after now.</summary>
-    internal static async Task<GoodBackup> WaitForBackupAsync(IHost host)
+    internal static async Task<GoodBackup> WaitForBackupOfAsync(IKeyValueStore store)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         GoodBackup? good = null;
         await RaftTestCluster.WaitAsync("there is a new backup", async () => (good =
-            (await BackupRecords.Schedule.ReadAsync(host.Get<IKeyValueStore>(), default)).Record?.Good)?.Moment > now);
+            (await BackupRecords.Schedule.ReadAsync(store, default)).Record?.Good)?.Moment > now);
         return good!;
     }
 
@@ -134,6 +145,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         (options.RestoreFrom, options.Backup.To, options.Backup.KeyFile, options.Backup.Every) =
             (place, place, key, TimeSpan.FromSeconds(1)));
 
-    private async Task<string> RefusalAsync(Action<OrleansRaftSiloOptions> configure) =>
-        (await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("second", configure))).Message;
+    private async Task<string> RefusalAsync(
+        Action<OrleansRaftSiloOptions> configure, Action<ISiloBuilder>? parts = null) =>
+        (await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("second", configure, parts))).Message;
 }
