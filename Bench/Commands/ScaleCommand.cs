@@ -15,15 +15,21 @@ internal static class ScaleCommand
         Option<int> keys = BenchOptions.Count("--keys", 1, 100_000_000, "How many keys.", 20_000_000);
         Option<int> clients = BenchOptions.Count("--clients", 1, 4096, "Callers at once.", 256);
         Option<int> groups = BenchOptions.Count("--groups", 1, StoreNodeOptions.MaxGroups, "For Idle.", 10_000);
+        Option<int> bystanders = BenchOptions.Count("--bystanders", 1, 4096, "Callers during Restart and Refill.", 16);
+        var silo = new Option<FileInfo>("--silo") { Description = "A published Orleans.Raft.Silo.dll." };
+        silo.AcceptExistingOnly();
         var command = new Command("scale", "Three silos with data larger than their memory. It stays in --data.")
         {
-            steps, keys, clients, groups, options.Seconds, options.WarmUp, options.Runs, options.Data,
+            steps, keys, clients, bystanders, groups, silo, options.Seconds, options.WarmUp, options.Runs, options.Data,
         };
         command.SetAction((parsed, cancellation) => RunAsync(new ScalePlan(
             Path.GetFullPath(parsed.GetValue(options.Data)!), parsed.GetValue(keys), parsed.GetValue(clients),
             TimeSpan.FromSeconds(parsed.GetValue(options.Seconds)),
-            TimeSpan.FromSeconds(parsed.GetValue(options.WarmUp)), parsed.GetValue(options.Runs)),
-            parsed.GetValue(steps)!, parsed.GetValue(groups), cancellation));
+            TimeSpan.FromSeconds(parsed.GetValue(options.WarmUp)), parsed.GetValue(options.Runs))
+        {
+            Silo = parsed.GetValue(silo)?.FullName,
+            Bystanders = parsed.GetValue(bystanders),
+        }, parsed.GetValue(steps)!, parsed.GetValue(groups), cancellation));
         return command;
     }
 
@@ -48,7 +54,7 @@ internal static class ScaleCommand
     private static async Task RunLargeAsync(ScalePlan plan, ScaleStep[] steps, CancellationToken cancellation)
     {
         await using ScaleCluster cluster = await ScaleCluster.StartAsync(
-            Path.Combine(plan.Directory, $"scale-{plan.Keys}"), [], cancellation);
+            plan, Path.Combine(plan.Directory, $"scale-{plan.Keys}"), [], cancellation);
         var store = new LargeStore(cluster, plan, cancellation);
         foreach (ScaleStep step in steps)
         {

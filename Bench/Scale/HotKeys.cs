@@ -37,6 +37,6 @@ internal static class HotKeys
         }
 
         Task<ScaleCluster> StartAsync(StoreEngine engine) => ScaleCluster.StartAsync(
-            Path.Combine(scratch.Path, $"{engine}"), ["--engine", $"{engine}"], cancellationToken);
+            plan, Path.Combine(scratch.Path, $"{engine}"), ["--engine", $"{engine}"], cancellationToken);
     }
 }

@@ -21,7 +21,7 @@ internal static class IdleGroups
         {
             var watch = Stopwatch.StartNew();
             await using ScaleCluster cluster = await ScaleCluster.StartAsync(
-                scratch.Path, ["--groups", $"{groups}"], cancellationToken);
+                plan, scratch.Path, ["--groups", $"{groups}"], cancellationToken);
             double ready = watch.Elapsed.TotalSeconds;
             ClusterStatus status = await cluster.Administration.GetStatusAsync(cancellationToken);
             if (status.Groups.Count != groups)

@@ -6,9 +6,6 @@ namespace Orleans.Raft.Bench;
 /// <summary>The measurements of a store that is larger than its silos' memory.</summary>
 internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, CancellationToken cancellationToken)
 {
-    /// <summary>How many callers use the store while a silo restarts or is refilled.</summary>
-    private const int LightClients = 16;
-
     private readonly ScaleRows _rows = new(cluster.Store, plan.Keys);
 
     public async Task FillAsync()
@@ -47,7 +44,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         await _rows.RunDuringAsync(KillAsync(), plan.Clients, cancellationToken);
         PageCache.Evict(cluster.VictimDirectory);
         Task<string> start = StartAsync();
-        List<Measurement> load = await _rows.RunDuringAsync(start, LightClients, cancellationToken);
+        List<Measurement> load = await _rows.RunDuringAsync(start, plan.Bystanders, cancellationToken);
         Console.WriteLine($"restart: {await start}; {Describe(load)}");
 
         async Task KillAsync()
@@ -83,7 +80,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         cluster.Silos.StartMissing();
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
         List<Measurement> load = await _rows.RunDuringAsync(
-            cluster.WaitForVictimAsync(status, TimeSpan.FromSeconds(1), cancellationToken), LightClients,
+            cluster.WaitForVictimAsync(status, TimeSpan.FromSeconds(1), cancellationToken), plan.Bystanders,
             cancellationToken);
         double megabytes = (double)plan.Keys * ScaleRows.RowBytes / 1e6;
         Console.WriteLine($"refill: {megabytes:N0} MB of keys and values in {meter.Seconds:0} s, "
@@ -95,8 +92,8 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
     public static string Errors(IReadOnlyList<Measurement> loads) => $"{loads.Sum(load => load.Errors)} errors"
         + (loads.FirstOrDefault(load => load.Errors > 0) is { } failed ? $" ({failed.FirstError})" : "");
 
-    private static string Describe(List<Measurement> seconds) =>
-        $"{LightClients} callers meanwhile: {seconds.Average(second => second.PerSecond):N0}/s, slowest "
+    private string Describe(List<Measurement> seconds) =>
+        $"{plan.Bystanders} callers meanwhile: {seconds.Average(second => second.PerSecond):N0}/s, slowest "
         + $"{seconds.Max(second => second.SlowestMilliseconds):N0} ms, {Errors(seconds)}";
 
     private long VictimBytes() => new DirectoryInfo(cluster.VictimDirectory)

@@ -33,7 +33,7 @@ internal sealed class ScaleCluster : IAsyncDisposable
 
     /// <summary>Starts the silos on the data that a directory has, if any, and waits until they are ready.</summary>
     public static async Task<ScaleCluster> StartAsync(
-        string directory, string[] options, CancellationToken cancellationToken)
+        ScalePlan plan, string directory, string[] options, CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(directory);
         // This file lists the ports of an earlier run.
@@ -41,6 +41,8 @@ internal sealed class ScaleCluster : IAsyncDisposable
         var silos = new SiloCluster(directory, options);
         try
         {
+            for (int silo = 0; plan.Silo is not null && silo < SiloCluster.Count; silo++)
+                silos.UseProgram(silo, plan.Silo);
             silos.StartMissing();
             await silos.ReadyAsync(s_patience, cancellationToken);
             return new ScaleCluster(

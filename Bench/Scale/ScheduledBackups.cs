@@ -13,7 +13,7 @@ internal static class ScheduledBackups
     {
         if (Directory.Exists(PlaceOf(plan))) Directory.Delete(PlaceOf(plan), recursive: true);
         await using ScaleCluster cluster =
-            await ScaleCluster.StartAsync(Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
+            await ScaleCluster.StartAsync(plan, Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
             ["--backup-to", PlaceOf(plan), "--backup-every", "15s"], cancellationToken);
         var rows = new ScaleRows(cluster.Store, plan.Keys);
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
@@ -43,7 +43,7 @@ internal static class ScheduledBackups
         using var scratch = ScratchDirectory.Create(plan.Directory, "restored");
         var watch = Stopwatch.StartNew();
         await using ScaleCluster cluster =
-            await ScaleCluster.StartAsync(scratch.Path, ["--restore-from", PlaceOf(plan)], cancellationToken);
+            await ScaleCluster.StartAsync(plan, scratch.Path, ["--restore-from", PlaceOf(plan)], cancellationToken);
         Console.WriteLine($"restore: ready after {watch.Elapsed.TotalSeconds:0} s; peak resident "
             + $"{string.Join(" / ", cluster.ProcessIds.Select(id => $"{ProcessUse.Of(id).PeakBytes >> 20:N0}"))} MiB");
         Measurement gets = await new ScaleRows(cluster.Store, plan.Keys)
