@@ -11,6 +11,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed class RangeMap
 {
     private readonly GroupDescriptor[] _groups;
+    private Dictionary<GroupId, GroupDescriptor>? _newest;
 
     public RangeMap(IReadOnlyList<GroupDescriptor> groups)
     {
@@ -23,6 +24,9 @@ public sealed class RangeMap
                 $"the key ranges of {_groups[i - 1].Group} and {_groups[i].Group} overlap or leave a gap");
     }
 
+    /// <param name="ordered">Meets the invariant, and never changes.</param>
+    private RangeMap(GroupDescriptor[] ordered, int level) => (_groups, Level) = (ordered, level);
+
     /// <summary>In key order.</summary>
     public IReadOnlyList<GroupDescriptor> Groups => _groups;
 
@@ -33,29 +37,14 @@ public sealed class RangeMap
     public int Level { get; init; } = -1;
 
     /// <summary>Returns this map with the given level, unless its level is already as high.</summary>
-    internal RangeMap WithLevel(int level) => level > Level ? new RangeMap(_groups) { Level = level } : this;
+    internal RangeMap WithLevel(int level) => level > Level ? new RangeMap(_groups, level) : this;
 
     /// <summary>The group that owns a key.</summary>
-    public GroupDescriptor Find(ReadOnlySpan<byte> key)
-    {
-        int low = 0, high = _groups.Length - 1;
-        while (low < high)
-        {
-            int middle = (low + high + 1) / 2;
-            if (_groups[middle].Start.AsSpan().SequenceCompareTo(key) <= 0) low = middle;
-            else high = middle - 1;
-        }
-        return _groups[low];
-    }
+    public GroupDescriptor Find(ReadOnlySpan<byte> key) => _groups[IndexOf(key)];
 
     /// <summary>The group that owns the keys just before <paramref name="end"/>; an empty end means the last
     /// group.</summary>
-    public GroupDescriptor FindBefore(ReadOnlySpan<byte> end)
-    {
-        if (end.IsEmpty) return _groups[^1];
-        GroupDescriptor group = Find(end);
-        return group.Start.AsSpan().SequenceEqual(end) ? _groups[Array.IndexOf(_groups, group) - 1] : group;
-    }
+    public GroupDescriptor FindBefore(ReadOnlySpan<byte> end) => _groups[IndexBefore(end)];
 
     /// <summary>
     /// Returns the group that owns a write's first key and, if the write spans groups, one of the other groups.
@@ -86,13 +75,8 @@ public sealed class RangeMap
     }
 
     /// <summary>The newest known descriptor of a group; null if the group is unknown.</summary>
-    public GroupDescriptor? Find(GroupId id)
-    {
-        GroupDescriptor? found = null;
-        foreach (GroupDescriptor candidate in _groups)
-            if (candidate.Group == id && (found is null || IsNewer(candidate, found))) found = candidate;
-        return found;
-    }
+    public GroupDescriptor? Find(GroupId id) =>
+        LazyInitializer.EnsureInitialized(ref _newest, FindNewest).GetValueOrDefault(id);
 
     /// <summary>
     /// Returns this map with the descriptor applied to all keys for which it is newer, or the same instance if nothing
@@ -112,10 +96,13 @@ public sealed class RangeMap
     /// <param name="news">Descriptors in key order. They must not overlap, but may leave gaps.</param>
     private RangeMap With(GroupDescriptor[] news)
     {
-        var slices = new List<GroupDescriptor>(_groups.Length + 2);
+        // Only the ranges that the news touch are visited, and their neighbours, which a new slice may extend.
+        int first = Math.Max(0, IndexOf(news[0].Start) - 1);
+        int last = Math.Min(_groups.Length - 1, IndexBefore(news[^1].End) + 1);
+        var slices = new List<GroupDescriptor>(last - first + 3);
         bool changed = false;
-        int here = 0, there = 0;
-        for (byte[] at = []; ;)
+        int here = first, there = 0;
+        for (byte[] at = _groups[first].Start; here <= last;)
         {
             GroupDescriptor known = _groups[here];
             GroupDescriptor? told = there < news.Length ? news[there] : null;
@@ -132,12 +119,40 @@ public sealed class RangeMap
             bool isNews = told is not null && IsNewer(told, known);
             changed |= isNews;
             AddSlice(slices, isNews ? told! : known, at, end);
-            if (end.Length == 0) break;
             if (known.End.AsSpan().SequenceEqual(end)) here++;
             if (told is not null && told.End.AsSpan().SequenceEqual(end)) there++;
             at = end;
         }
-        return changed ? new RangeMap(slices) { Level = Level } : this;
+        if (!changed) return this;
+        return new RangeMap([.. _groups.AsSpan(..first), .. slices, .. _groups.AsSpan(last + 1)], Level);
+    }
+
+    private int IndexOf(ReadOnlySpan<byte> key)
+    {
+        int low = 0, high = _groups.Length - 1;
+        while (low < high)
+        {
+            int middle = (low + high + 1) / 2;
+            if (_groups[middle].Start.AsSpan().SequenceCompareTo(key) <= 0) low = middle;
+            else high = middle - 1;
+        }
+        return low;
+    }
+
+    private int IndexBefore(ReadOnlySpan<byte> end)
+    {
+        if (end.IsEmpty) return _groups.Length - 1;
+        int index = IndexOf(end);
+        return _groups[index].Start.AsSpan().SequenceEqual(end) ? index - 1 : index;
+    }
+
+    private Dictionary<GroupId, GroupDescriptor> FindNewest()
+    {
+        var newest = new Dictionary<GroupId, GroupDescriptor>(_groups.Length);
+        foreach (GroupDescriptor slice in _groups)
+            if (!newest.TryGetValue(slice.Group, out GroupDescriptor? found) || IsNewer(slice, found))
+                newest[slice.Group] = slice;
+        return newest;
     }
 
     /// <summary>
