@@ -41,6 +41,8 @@ internal static class DatabaseOptions
             $"max_open_files=1000",
             // Large bursts of writing would delay the flushes of the node's log.
             $"bytes_per_sync={1 << 20};wal_bytes_per_sync={1 << 20}",
+            // The end of a long read would otherwise delete the files that it has kept, and hold up a replica's turn.
+            $"avoid_unnecessary_blocking_io=true",
             // A small store would otherwise take a write buffer's worth of the disk at once.
             $"allow_fallocate=false",
             $"info_log_level=WARN_LEVEL;keep_log_file_num=2;max_log_file_size={1 << 20};stats_dump_period_sec=0",

@@ -9,10 +9,13 @@ namespace Orleans.Raft.KeyValue.RocksDb;
 /// </remarks>
 internal sealed class RocksRowEngine : IRowEngine
 {
-    /// <summary>A disk answers many reads at once as quickly as one.</summary>
-    private const int Readers = 8;
-
     private const int MeasurementsPerTrim = 20;
+
+    /// <summary>
+    /// A disk answers many reads at once as quickly as one. But each read also computes, and too many would keep the
+    /// processors from the heartbeats.
+    /// </summary>
+    private static readonly int Readers = Math.Min(2 * Environment.ProcessorCount, 16);
 
     private static readonly TimeSpan MeasurePeriod = TimeSpan.FromMilliseconds(500);
 
@@ -114,7 +117,8 @@ internal sealed class RocksRowEngine : IRowEngine
             // RocksDB's own log holds about as much as the write buffers.
             long disk = Property("live-sst-files-size") + buffers;
             bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
-            lock (_lock) _status = new EngineStatus(disk, memory, slows, _status.Failure);
+            long backlog = Property("estimate-pending-compaction-bytes");
+            lock (_lock) _status = new EngineStatus(disk, memory, slows, _status.Failure) { BacklogBytes = backlog };
 
             long errors = Property("background-errors");
             if (Interlocked.Exchange(ref _backgroundErrors, errors) != errors) _ = AskForFailureAsync();

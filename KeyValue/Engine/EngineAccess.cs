@@ -10,7 +10,7 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
     private const double CheckBytesPerSecond = 32 << 20;
 
     /// <summary>The checks that nobody asked for use at most this share of that rate.</summary>
-    private const double RoutineShare = 0.25;
+    private const double RoutineShare = 1.0 / 16;
 
     private readonly Lock _lock = new();
     private volatile IRowEngine _engine = engine;

@@ -82,4 +82,8 @@ internal interface IEngineBatch : IDisposable
 /// <param name="MemoryBytes">Its memory outside the heap.</param>
 /// <param name="SlowsWrites">Whether it delays writes, because it cannot sort its files fast enough.</param>
 /// <param name="Failure">Why it takes no more writes until it is opened again; null while it does.</param>
-internal sealed record EngineStatus(long DiskBytes, long MemoryBytes, bool SlowsWrites, IOException? Failure);
+internal sealed record EngineStatus(long DiskBytes, long MemoryBytes, bool SlowsWrites, IOException? Failure)
+{
+    /// <summary>How much the engine still has to merge. A merge may write that much before it frees any.</summary>
+    public long BacklogBytes { get; init; }
+}

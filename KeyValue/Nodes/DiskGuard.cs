@@ -10,7 +10,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options, SpaceGuard space)
 {
-    private const long MostMergedBytes = 512 << 20;
+    /// <summary>Two merges of the engine, while it keeps up with the writes.</summary>
+    private const long UsualMergedBytes = 512 << 20;
 
     /// <summary>Old files are deleted a little after the snapshot that replaces them.</summary>
     private static readonly TimeSpan ShrinkDelay = TimeSpan.FromMilliseconds(500);
@@ -82,7 +83,9 @@ internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options
         Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
         ReplicaSpace[] uses = Array.ConvertAll(replicas, replica => replica.Snapshots.Taking.Space);
         // The engine needs room to merge some of its files. It may use the room that is kept for two snapshots.
-        long merged = Math.Min(node.States.Engine?.Engine.Status.DiskBytes ?? 0, MostMergedBytes);
+        long merged = node.States.Engine?.Engine.Status is { } engine
+            ? Math.Min(engine.DiskBytes, UsualMergedBytes + engine.BacklogBytes)
+            : 0;
         long beyond = Math.Max(0, merged - (2 * uses.Select(use => use.StateBytes).DefaultIfEmpty().Max()));
         found = found with { LogReserveBytes = found.LogReserveBytes + beyond };
         var budget = new SpaceBudget(found, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
@@ -91,7 +94,7 @@ internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options
         bool shrinks = budget.IsTight && await ShrinkAsync(replicas, uses, budget);
         TimeSpan now = node.Now;
         if (shrinks) _shrinksUntil = now + ShrinkDelay;
-        _measureAt = shrinks ? now : now + SpaceGuard.TimeToFill(budget.RoomBytes);
+        _measureAt = shrinks ? now : now + SpaceGuard.PauseFor(budget.RoomBytes, replicas.Length);
         if (budget.RoomBytes >= 0 || space.AreReplicasArriving) _reserve.Refill();
         if (budget.RoomBytes >= 0) Change(budget.IsTight ? SpaceState.Tight : SpaceState.Enough);
         else if (now < _shrinksUntil) Change(SpaceState.Shrinking);

@@ -32,7 +32,7 @@ internal static partial class EngineChoice
 
         int nodes = options.NodesOnDisk is { } count ? Math.Max(1, Math.Max(count(), options.Nodes.Count)) : 1;
         var budget = new EngineBudget(EngineBudget.BoundOf(options.Replica, options.Memory, nodes) / nodes);
-        (long rows, long blocks) = budget.CacheBytes(options.Replica, dataBytes: 0);
+        (long rows, long blocks) = budget.CacheBytes(options.Replica, dataBytes: 0, diskBytes: 0);
         var setup = new EngineSetup(
             options.DiskEngine!, disk, target, budget.WriteBufferBytes, options.RowCacheBytes ?? rows, blocks);
         EngineAccess access = await EngineKeeper.OpenAsync(setup, storage, files.Owners, options.Faults);

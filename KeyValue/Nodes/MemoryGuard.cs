@@ -129,7 +129,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private void LimitCaches(MemoryUse use, MemoryBudget? budget)
     {
         if (node.States.Engine is not { } engine) return;
-        (long rows, long blocks) = EngineBudgetOf(budget).CacheBytes(options.Replica, use.DataBytes);
+        (long rows, long blocks) =
+            EngineBudgetOf(budget).CacheBytes(options.Replica, use.DataBytes, engine.Engine.Status.DiskBytes);
         engine.Cache.Limit(options.RowCacheBytes ?? rows);
         engine.Engine.LimitCache(blocks);
     }
@@ -156,7 +157,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
             long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit);
             bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + allowedExcess;
-            _measureAt = now + SpaceGuard.TimeToFill(Math.Min(room, logRoom));
+            _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
             _idle = (appliedEntries, _state == SpaceState.Enough && logRoom >= 0 ? now + IdlePeriod : now);
         }

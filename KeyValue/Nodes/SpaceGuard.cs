@@ -6,6 +6,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class SpaceGuard
 {
     private const double FastestBytesPerSecond = 4L << 30;
+    private const double PauseSecondsPerReplica = 20e-6;
 
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMilliseconds(500);
 
@@ -51,9 +52,12 @@ internal sealed class SpaceGuard
         ? Disk.State
         : Memory.State;
 
-    /// <summary>When to measure again, so that the fastest writes cannot use up the room unnoticed.</summary>
-    public static TimeSpan TimeToFill(long roomBytes) =>
-        TimeSpan.FromSeconds(Math.Clamp(roomBytes / FastestBytesPerSecond, 0, 1));
+    /// <summary>
+    /// When to measure again: so soon that the fastest writes cannot use up the room unnoticed, unless thousands of
+    /// replicas make a measurement costly.
+    /// </summary>
+    public static TimeSpan PauseFor(long roomBytes, int replicas) => TimeSpan.FromSeconds(
+        Math.Min(1, Math.Max(roomBytes / FastestBytesPerSecond, replicas * PauseSecondsPerReplica)));
 
     /// <summary>One caller at a time.</summary>
     public void Tick(TimeSpan now)

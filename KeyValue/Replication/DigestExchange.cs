@@ -15,7 +15,11 @@ internal sealed class DigestExchange(Replica replica) : IDisposable
     private const int MostSends = 10;
     private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Comparisons that are replayed from the log wait this long, so that the node first catches up.</summary>
+    private static readonly TimeSpan ReplayDelay = TimeSpan.FromSeconds(30);
+
     private readonly TurnTimer _resend = new(replica);
+    private readonly LogIndex _lastAtOpening = replica.Core.LastEntry.Index;
 
     // The replicas whose digest differs from the majority's. Every replica tracks them, because it may become the
     // leader that must remove them.
@@ -74,7 +78,8 @@ internal sealed class DigestExchange(Replica replica) : IDisposable
         _term = state.LastApplied.Term;
         _comparison = new GroupComparison(state.Descriptor, state.LastApplied.Index);
         _reading?.Dispose();
-        _reading = new DigestReading(replica, digest =>
+        TimeSpan delay = state.LastApplied.Index <= _lastAtOpening ? ReplayDelay : TimeSpan.Zero;
+        _reading = new DigestReading(replica, delay, digest =>
         {
             _reading = null;
             if (_comparison.TryAdd(replica.Id, digest, Source)) Send(MostSends);

@@ -22,14 +22,16 @@ internal sealed class DigestReading : IDisposable
     private bool _isEnded;
 
     /// <param name="done">Gets the digest in a later turn, unless the reading is disposed before.</param>
-    public DigestReading(Replica replica, Action<uint> done)
+    /// <param name="delay">How long to wait before rows on disk are read.</param>
+    public DigestReading(Replica replica, TimeSpan delay, Action<uint> done)
     {
         (_replica, _done, _disk) = (replica, done, replica.State.Rows.OnDisk);
         _pause = new TurnTimer(replica);
         _loan = replica.State.Lend();
         // Use the merge encoding, because it holds only the data, without members and log position.
         _content = new GroupStateEncoder(_loan.ForMerge());
-        ReadLater();
+        if (_disk is not null && delay > TimeSpan.Zero) _pause.Set(delay, ReadLater);
+        else ReadLater();
     }
 
     public void Dispose()

@@ -12,10 +12,15 @@ internal readonly record struct EngineBudget(long BoundBytes)
     private const long LeastDefaultBytes = 48 << 20;
 
     /// <summary>Without a container, the heap's limit is the whole machine, which other processes use too.</summary>
-    private const long MostDefaultBytesPerNode = 384 << 20;
+    private const long MostDefaultBytesPerNode = 256 << 20;
 
     /// <summary>The rest is for messages, and for batches on their way to the engine.</summary>
     private const double PlannedShare = 0.9;
+
+    /// <summary>
+    /// The engine's indexes and filters take about a 140th of its files, and it keeps half of its cache for them.
+    /// </summary>
+    private const int DiskBytesPerCachedByte = 70;
 
     public long WriteBufferBytes => Math.Min(BoundBytes / 10, 192 << 20);
 
@@ -29,10 +34,13 @@ internal readonly record struct EngineBudget(long BoundBytes)
     public long LogBytes(ReplicaOptions options) => Math.Min(options.NodeLogBytes, BoundBytes / 6);
 
     /// <param name="dataBytes">What the replicas hold in memory in any case, such as sessions.</param>
-    public (long Rows, long Engine) CacheBytes(ReplicaOptions options, long dataBytes)
+    /// <param name="diskBytes">The size of the engine's files.</param>
+    public (long Rows, long Engine) CacheBytes(ReplicaOptions options, long dataBytes, long diskBytes)
     {
         long left = (long)(BoundBytes * PlannedShare) - WriteBufferBytes - (2 * LogBytes(options)) - dataBytes;
         long caches = Math.Max(left, BoundBytes / 16);
-        return (caches * 3 / 4, caches / 4);
+        // Without its indexes and filters, the engine needs several reads for each row that is not cached.
+        long engine = Math.Clamp(diskBytes / DiskBytesPerCachedByte, caches / 4, caches * 2 / 3);
+        return (caches - engine, engine);
     }
 }
