@@ -29,6 +29,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         // The core learns of new terms and leaders from heartbeats, never from chunks. A chunk with a different term or
         // leader came too late or too early, and is resent if needed.
         if (chunk.Term != core.Term || from != core.Leader) return;
+        TellIfSlow(from, chunk);
         // A complete snapshot is already waiting for the core, which decides on it in this turn.
         if (_receiving is { State: not null }) return;
         if (chunk.Snapshot.Index <= core.CommitIndex && !replica.Faults.Has(FaultPoint.SnapshotOverNewerState))
@@ -44,7 +45,7 @@ internal sealed class SnapshotReceiver(Replica replica)
             Acknowledge(from, chunk, receiving.NextOffsetBytes);
             return;
         }
-        receiving.IsWorking = true;
+        (receiving.IsWorking, receiving.WorkBeganAt) = (true, replica.Now);
         _ = TakePartAsync(receiving, chunk);
     }
 
@@ -84,6 +85,16 @@ internal sealed class SnapshotReceiver(Replica replica)
     public void Stop()
     {
         if (_receiving is { } receiving) End(receiving);
+    }
+
+    /// <summary>Answers a resent chunk that is still being stored, so that the leader waits for a slow disk.</summary>
+    private void TellIfSlow(ReplicaId from, SnapshotChunk chunk)
+    {
+        // The leader would take the offset 0 for a request to begin again.
+        if (_receiving is { IsWorking: true, NextOffsetBytes: > 0 } slow && slow.NextOffsetBytes == chunk.OffsetBytes
+            && (slow.Term, slow.Snapshot) == (chunk.Term, chunk.Snapshot)
+            && replica.Now - slow.WorkBeganAt > replica.Options.SnapshotRetryInterval)
+            Acknowledge(from, chunk, chunk.OffsetBytes);
     }
 
     /// <summary>

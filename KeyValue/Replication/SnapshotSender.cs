@@ -8,6 +8,12 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SnapshotSender(Replica replica)
 {
+    /// <summary>A transfer ends after this many retry intervals without progress.</summary>
+    private const int TimeoutIntervals = 10;
+
+    /// <summary>Or after this many while a disk is merely slow, as when its engine is behind with merges.</summary>
+    private const int SlowDiskIntervals = 300;
+
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
     // Followers that wait for a snapshot which is still being taken.
@@ -62,6 +68,7 @@ internal sealed class SnapshotSender(Replica replica)
             Fail(sending, "the follower cannot take it");
             return;
         }
+        if (reply.NextOffsetBytes == sending.Outstanding?.OffsetBytes) sending.BusyAt = replica.Now;
         // Ignore a duplicate or late acknowledgement, which asks for bytes that were already sent. A receiver that
         // restarted asks for offset 0. A receiver that kept bytes from an earlier attempt may skip ahead, which is safe
         // because it verifies the checksum of the whole file.
@@ -91,7 +98,9 @@ internal sealed class SnapshotSender(Replica replica)
         {
             // The follower has not been asked yet while the content is measured.
             if (sending.Content.LengthBytes == 0) sending.ProgressAt = now;
-            if (now - sending.ProgressAt > 10 * retryInterval) Fail(sending, "the follower does not answer");
+            bool waitsForDisk = sending.IsReading || now - sending.BusyAt <= TimeoutIntervals * retryInterval;
+            if (now - sending.ProgressAt > (waitsForDisk ? SlowDiskIntervals : TimeoutIntervals) * retryInterval)
+                Fail(sending, waitsForDisk ? "a disk is too slow" : "the follower does not answer");
             else if (sending.Outstanding is not null
                 && (sending.SentAt is not { } sentAt || now - sentAt >= retryInterval))
                 SendPart(sending);
@@ -144,6 +153,7 @@ internal sealed class SnapshotSender(Replica replica)
     private void OnPartRead(SnapshotSending sending, ReadOnlyMemory<byte> data)
     {
         sending.IsReading = false;
+        sending.ProgressAt = replica.Now;
         if (sending.IsEnded)
         {
             End(sending);

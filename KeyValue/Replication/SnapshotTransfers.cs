@@ -22,8 +22,11 @@ internal sealed class SnapshotSending(ReplicaId to, Term term, IStateTransfer co
     /// <summary>When the outstanding chunk was last sent; null if it has not been sent yet.</summary>
     public TimeSpan? SentAt { get; set; }
 
-    /// <summary>When the follower last acknowledged something new.</summary>
+    /// <summary>When a chunk was last read or acknowledged.</summary>
     public TimeSpan ProgressAt { get; set; }
+
+    /// <summary>When the follower last said that it is still storing the outstanding chunk.</summary>
+    public TimeSpan? BusyAt { get; set; }
 
     /// <summary>Whether the transfer has ended. Its content is released once no read is under way.</summary>
     public bool IsEnded { get; set; }
@@ -48,6 +51,9 @@ internal sealed class SnapshotReceiving(ReplicaId from, SnapshotChunk first, ISt
 
     /// <summary>Invariant: while true, only the asynchronous work touches <see cref="Installation"/>.</summary>
     public bool IsWorking { get; set; }
+
+    /// <summary>When the work on the latest chunk began.</summary>
+    public TimeSpan WorkBeganAt { get; set; }
 
     public bool IsEnded { get; set; }
 
