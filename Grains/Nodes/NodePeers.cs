@@ -13,6 +13,9 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger logger, CancellationToken stopping)
 {
+    /// <summary>Thousands of replicas that open at once would keep those that are open from their turns.</summary>
+    private const int MostOpening = 128;
+
     private readonly ConcurrentDictionary<GroupId, int> _activations = new();
 
     // The replicas that are not open. The value is why the replica could not be opened, or null while it is being
@@ -23,9 +26,15 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
     public IReadOnlyList<GroupId> Opening =>
         [.. _closed.Where(entry => entry.Value is null).Select(entry => entry.Key).Order()];
 
-    /// <summary>Activates the grains of all replicas that are not running.</summary>
-    public Task ActivateMissingAsync(StoreNode store) =>
-        Task.WhenAll(store.OwnGroups.Where(group => NeedsActivation(store, group)).Select(ActivateAsync));
+    /// <summary>Activates the grains of replicas that are not running. Thousands need several calls.</summary>
+    public Task ActivateMissingAsync(StoreNode store)
+    {
+        // Replicas that keep failing must not take the places of the others.
+        ILookup<bool, GroupId> haveFailed =
+            store.OwnGroups.Where(group => NeedsActivation(store, group)).ToLookup(_closed.ContainsKey);
+        return Task.WhenAll(
+            haveFailed[false].Take(MostOpening - Opening.Count).Concat(haveFailed[true]).Select(ActivateAsync));
+    }
 
     /// <summary>Activates the grain of one replica.</summary>
     public async Task ActivateAsync(GroupId group)

@@ -230,7 +230,8 @@ public sealed class SiloNode : IAsyncDisposable
                     throw new FormationException(why);
                 if (IsNoticeDue(ref noticed) && Peers.Opening is { Count: > 0 } opening)
                     SiloNodeLog.Opening(_logger, Name, string.Join(", ", opening));
-                if (store.OwnGroups.All(group => store.Find(group)?.Leader is not null)) _serving.TrySetResult();
+                if (!Serving.IsCompleted && store.OwnGroups.All(group => store.Find(group)?.Leader is not null))
+                    _serving.TrySetResult();
                 // The first checks run in quick succession, so that a small store is reported ready without delay.
                 if (timer.Period < WatchPeriod) timer.Period += Options.TickPeriod;
             }

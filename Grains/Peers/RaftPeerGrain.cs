@@ -40,7 +40,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
             : throw new ArgumentException($"'{text}' is not a replica key.");
         _node = nodes.Find(_key.Node)
             ?? throw new InvalidOperationException($"{nodes.SiloName} does not host {_key.Node}, the node of {key}.");
-        _ticks = this.RegisterGrainTimer(Tick, new GrainTimerCreationOptions(Timeout.InfiniteTimeSpan,
+        _ticks = this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan) { Interleave = true });
         _ = RunReplicaAsync(_node);
         return Task.CompletedTask;
@@ -127,19 +127,19 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
         while (replica.StopReason is null && await timer.WaitForNextTickAsync()) replica.Tick();
     }
 
-    private Task Tick(CancellationToken cancellationToken)
+    private async Task TickAsync(CancellationToken cancellationToken)
     {
-        if (_replica is not { } replica) return Task.CompletedTask;
+        if (_replica is not { } replica) return;
+        await replica.WaitForLastTickAsync();
         TimeSpan pause = replica.PauseAfterTick;
         replica.Tick();
-        if (!_isTicking) return Task.CompletedTask;
+        if (!_isTicking || cancellationToken.IsCancellationRequested) return;
         // A grain timer's tick is costly, so the replica gets only those that it needs.
         TickGrid grid = _node!.Ticks;
         TimeSpan wait = replica.NeedsFewTicks
             ? grid.UntilNext(nodes.Options.Replica.HeartbeatInterval)
             : grid.UntilFirstAfter(pause);
         _ticks!.Change(wait, nodes.Options.TickPeriod);
-        return Task.CompletedTask;
     }
 }
 

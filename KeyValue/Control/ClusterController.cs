@@ -80,7 +80,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
                 if (registry.RaiseLevel(node.Now))
                     ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
                 if (registry.Revision != before) _runs.NoteNews();
-                answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Leaderless)]);
+                answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Unready)]);
             }
         }
         if (answer is not null) node.Send(from, answer);

@@ -140,8 +140,8 @@ internal static partial class ControlFrame
         foreach (GroupReport group in report.Groups) Write(buffer, group);
         buffer.Varint((ulong)report.Left.Count);
         foreach (GroupId group in report.Left) buffer.Varint(group.Value);
-        buffer.Varint((ulong)report.Leaderless.Count);
-        foreach (ReplicaSighting replica in report.Leaderless)
+        buffer.Varint((ulong)report.Unready.Count);
+        foreach (ReplicaSighting replica in report.Unready)
         {
             buffer.Varint(replica.Group.Value);
             buffer.Varint(replica.Replica.Value);

@@ -14,12 +14,13 @@ internal abstract record ControlMessage;
 /// <param name="Map">The revision of the cluster map that the node has.</param>
 /// <param name="IsFull">Whether the report lists all groups that the node leads, or only those that changed.</param>
 /// <param name="Left">Groups that the node reported earlier and no longer leads.</param>
-/// <param name="Leaderless">
-/// The node's replicas that know no leader, including empty and failed ones, and its replicas of merged groups.
+/// <param name="Unready">
+/// The node's replicas that cannot lead now: those that know no leader, including empty and failed ones, those that
+/// have much of their log left to apply, and those of merged groups.
 /// </param>
 /// <param name="Joining">Nodes that have asked this node to let them join.</param>
 internal sealed record NodeReport(ulong Boot, ulong Number, MapRevision Map, string Zone, bool IsFull,
-    IReadOnlyList<GroupReport> Groups, IReadOnlyList<GroupId> Left, IReadOnlyList<ReplicaSighting> Leaderless,
+    IReadOnlyList<GroupReport> Groups, IReadOnlyList<GroupId> Left, IReadOnlyList<ReplicaSighting> Unready,
     IReadOnlyList<FormationNode> Joining) : ControlMessage
 {
     /// <summary>The merges that this node was ordered to run but that cannot succeed, each with the reason.</summary>

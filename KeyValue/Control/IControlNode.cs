@@ -56,8 +56,8 @@ internal interface IControlNode
     /// <summary>Reports on the groups that this node leads.</summary>
     IReadOnlyList<GroupReport> LedGroups();
 
-    /// <summary>The local replicas that know no leader, or whose group has been merged into another.</summary>
-    IReadOnlyList<ReplicaSighting> LeaderlessReplicas();
+    /// <summary>The local replicas for <see cref="NodeReport.Unready"/>.</summary>
+    IReadOnlyList<ReplicaSighting> UnreadyReplicas();
 
     /// <summary>The merges that this node was ordered to run but that cannot succeed, each with the reason.</summary>
     IReadOnlyList<MergeTrouble> MergeTroubles();

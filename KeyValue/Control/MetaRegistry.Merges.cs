@@ -82,7 +82,7 @@ internal sealed partial class MetaRegistry
     public void FinishMerge(MergeEntry entry)
     {
         (MergeId id, GroupId source, GroupId target) = (entry.Row.Id, entry.Row.Source, entry.Row.Target);
-        _groups.Remove(source);
+        RemoveGroup(source);
         _merges.Remove(id);
         _merged[source] = target;
         Durable.Stage(++Revision, new MergedGroup(source, target));
@@ -132,7 +132,7 @@ internal sealed partial class MetaRegistry
         foreach ((GroupId group, GroupId into) in state.Merged)
         {
             _merged[group] = into;
-            _groups.Remove(group);
+            RemoveGroup(group);
         }
     }
 }

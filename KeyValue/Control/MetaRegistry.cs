@@ -17,6 +17,9 @@ internal sealed partial class MetaRegistry
     private readonly PlacementOptions _options;
     private readonly FaultPoints _faults;
 
+    // Null after a group's range has changed, or a group has come or gone.
+    private KeyLayout? _layout;
+
     /// <param name="revision">Higher than any revision that this controller has published before.</param>
     public MetaRegistry(Term controller, MetaState state, PlacementOptions options, TimeSpan now, ulong revision = 1,
         FaultPoints faults = default)
@@ -58,6 +61,8 @@ internal sealed partial class MetaRegistry
     public IReadOnlyDictionary<NodeName, NodeEntry> Nodes => _nodes;
 
     public IReadOnlyDictionary<GroupId, GroupEntry> Groups => _groups;
+
+    private KeyLayout Layout => _layout ??= KeyLayout.Of(_groups.Values.Select(entry => entry.Descriptor));
 
     /// <summary>Adds the initial rows of a new cluster.</summary>
     public void Found(FormationRecord formation, bool isBalanceOn, TimeSpan now)
@@ -161,6 +166,7 @@ internal sealed partial class MetaRegistry
         node.Number = report.Number;
         node.Map = report.Map;
         node.Level = report.Level;
+        node.Unready = [.. report.Unready.Select(replica => replica.Group)];
         if (node.Row.Zone != report.Zone) SetNode(node.Row with { Zone = report.Zone }, now);
         if (report.IsFull)
         {
@@ -184,7 +190,10 @@ internal sealed partial class MetaRegistry
 
     public ClusterModel Model(TimeSpan now) => new(
         [.. _nodes.Values.Select(node => Complete(
-            new ModelNode(node.Row.Name, node.Row.Zone, node.Row.Intent, UnheardFor(node, now)), now))],
+            new ModelNode(node.Row.Name, node.Row.Zone, node.Row.Intent, UnheardFor(node, now))
+            {
+                Unready = node.Unready,
+            }, now))],
         [.. _groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
 
     /// <summary>
@@ -234,20 +243,7 @@ internal sealed partial class MetaRegistry
     /// yet. That group has replicas wherever its parent had them, so until it reports, no node can be assumed to be
     /// empty.
     /// </summary>
-    public bool CoversAllKeys()
-    {
-        byte[]? end = [];
-        foreach (GroupDescriptor group in _groups.Values.Select(entry => entry.Descriptor)
-            .Where(group => group.Group != GroupId.Meta)
-            .OrderBy(group => group.Start, Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b))))
-        {
-            if (end is null) break;
-            if (group.Start.AsSpan().SequenceCompareTo(end) > 0) return false;
-            if (group.End.Length == 0) end = null;
-            else if (group.End.AsSpan().SequenceCompareTo(end) > 0) end = group.End;
-        }
-        return end is null;
-    }
+    public bool CoversAllKeys() => !Layout.HasGap;
 
     /// <summary>The time since the node's last report. A node that has never reported counts as suspected.</summary>
     private TimeSpan UnheardFor(NodeEntry node, TimeSpan now)
@@ -285,7 +281,9 @@ internal sealed partial class MetaRegistry
         bool isOld = isKnown && (told.RangeVersion < entry!.Descriptor.RangeVersion
             || told.ConfigVersion < entry.Descriptor.ConfigVersion
             || (entry.Report is { } before && report.Term < before.Term && entry.Leader is not null));
-        bool isStale = isOld || _merged.ContainsKey(told.Group) || IsOverruled(told);
+        // This spares nearly all reports a comparison with every other group.
+        bool isAlone = isKnown && HaveSameRange(told, entry!.Descriptor) && !Layout.HasOverlap;
+        bool isStale = isOld || _merged.ContainsKey(told.Group) || (!isAlone && IsOverruled(told));
         if (isStale && !_faults.Has(FaultPoint.StaleDescriptorAccepted))
         {
             StaleReports++;
@@ -314,8 +312,19 @@ internal sealed partial class MetaRegistry
         other.Descriptor.Group != told.Group && other.Descriptor.Group != GroupId.Meta
         && other.Descriptor.RangeVersion > told.RangeVersion && other.Descriptor.Overlaps(told.Start, told.End));
 
-    private void SetGroup(GroupEntry entry, GroupDescriptor descriptor)
+    private static bool HaveSameRange(GroupDescriptor one, GroupDescriptor other) =>
+        one.Start.AsSpan().SequenceEqual(other.Start) && one.End.AsSpan().SequenceEqual(other.End);
+
+    private void RemoveGroup(GroupId group)
     {
+        _groups.Remove(group);
+        _layout = null;
+    }
+
+    /// <summary>Adds a group or changes its descriptor.</summary>
+    public void SetGroup(GroupEntry entry, GroupDescriptor descriptor)
+    {
+        if (!_groups.ContainsKey(descriptor.Group) || !HaveSameRange(entry.Descriptor, descriptor)) _layout = null;
         entry.Descriptor = descriptor;
         Durable.Stage(++Revision, descriptor);
         _groups[descriptor.Group] = entry;

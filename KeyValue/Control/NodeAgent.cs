@@ -12,6 +12,9 @@ internal sealed class NodeAgent
     // After this many report intervals without an answer, the agent tries the next node.
     private const int PatienceIntervals = 2;
 
+    // A report is costly with thousands of replicas. For each one that it considers, an early report waits this long.
+    private static readonly TimeSpan PausePerReplica = TimeSpan.FromMicroseconds(300);
+
     private readonly IControlNode _node;
     private readonly ControllerOptions _options;
     private readonly ILogger _logger;
@@ -30,6 +33,7 @@ internal sealed class NodeAgent
     private ulong _number;
     private ulong _acknowledged;
     private bool _hasNews = true;
+    private int _replicas;
 
     /// <param name="boot">Changes with every start of the node.</param>
     public NodeAgent(IControlNode node, ControllerOptions options, ILogger logger, ulong boot)
@@ -105,8 +109,9 @@ internal sealed class NodeAgent
         NodeName to;
         lock (_lock)
         {
-            TimeSpan wait = _hasNews ? _options.ReportInterval / 10 : _options.ReportInterval;
-            if (now - _reportedAt < wait) return;
+            TimeSpan passed = now - _reportedAt;
+            bool isEarly = _hasNews && passed >= _options.ReportInterval / 10 && passed >= _replicas * PausePerReplica;
+            if (!isEarly && passed < _options.ReportInterval) return;
             _hasNews = false;
             _reportedAt = now;
             if (_node.Meta is { } own) TakeMeta(own);
@@ -219,9 +224,9 @@ internal sealed class NodeAgent
         GroupId[] left = isFull ? [] : [.. _told.Keys.Where(group => !ledNow.Contains(group)).Order()];
         foreach (GroupId group in _told.Keys.Where(group => !ledNow.Contains(group)).ToArray()) _told.Remove(group);
         foreach (GroupReport group in news) _told[group.Group] = group;
-        return new NodeReport(
-            _boot, ++_number, _map, _node.Zone, isFull, news, left, _node.LeaderlessReplicas(),
-            _node.Joining())
+        IReadOnlyList<ReplicaSighting> unready = _node.UnreadyReplicas();
+        _replicas = led.Count + unready.Count;
+        return new NodeReport(_boot, ++_number, _map, _node.Zone, isFull, news, left, unready, _node.Joining())
         {
             MergeTroubles = _node.MergeTroubles(),
             Level = _node.KnownLevel,

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A node and its last report.</summary>
@@ -26,6 +28,9 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 
     /// <summary>Whether the controller has a full report from the node, and every report since.</summary>
     public bool IsComplete { get; set; }
+
+    /// <summary>The groups of the last report's <see cref="NodeReport.Unready"/> replicas.</summary>
+    public HashSet<GroupId> Unready { get; set; } = [];
 
     public MapRevision Map { get; set; }
 

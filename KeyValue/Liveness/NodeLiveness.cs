@@ -98,6 +98,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.WasAlive;
     }
 
+    /// <summary>A number that changes when a node restarts; null if the node has not said that it is alive.</summary>
+    public ulong? LifeOf(NodeName node)
+    {
+        lock (_lock) return _peers.GetValueOrDefault(node)?.Life;
+    }
+
     public bool IsSuspected(NodeName node)
     {
         lock (_lock) return Of(node).IsSuspected;
@@ -167,6 +173,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public TimeSpan HeardAt { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public ulong? Life => _life;
 
         public bool WasAlive => _life is not null;
 

@@ -216,7 +216,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         return led;
     }
 
-    public IReadOnlyList<ReplicaSighting> LeaderlessReplicas()
+    public IReadOnlyList<ReplicaSighting> UnreadyReplicas()
     {
         var found = new List<ReplicaSighting>();
         foreach (Replica replica in _host.Replicas)
@@ -225,8 +225,10 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             bool isOfMerged;
             lock (_lock) isOfMerged = _merged.Contains(replica.Group);
             // A replica that waits for its first snapshot may already have been removed from its group.
-            bool isLost = replica.StopReason is null ? replica.Leader is null : replica.Status.Role == "failed";
-            if (isLost || isOfMerged)
+            bool isUnready = replica.StopReason is null
+                ? replica.Leader is null || replica.IsFarBehind
+                : replica.Status.Role == "failed";
+            if (isUnready || isOfMerged)
                 found.Add(new ReplicaSighting(replica.Group, replica.Id, replica.Descriptor.ConfigVersion));
         }
         return found;
@@ -358,7 +360,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         {
             toDo =
             [
-                .. Retirements.Among(report.Leaderless, removed.Name, group => _groups.GetValueOrDefault(group),
+                .. Retirements.Among(report.Unready, removed.Name, group => _groups.GetValueOrDefault(group),
                     _merged.Contains),
             ];
         }

@@ -34,6 +34,9 @@ public sealed record ModelNode(
     /// <summary>Whether its disk and memory have room for further replicas.</summary>
     internal SpaceState Space { get; init; }
 
+    /// <summary>The groups that it should not be asked to lead yet; null if none is known.</summary>
+    internal IReadOnlySet<GroupId>? Unready { get; init; }
+
     /// <summary>How long ago the node first said that it is stopping; null if it has not.</summary>
     internal TimeSpan? StoppingFor { get; init; }
 

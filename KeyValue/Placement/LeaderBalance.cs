@@ -60,7 +60,8 @@ internal sealed class LeaderBalance
             foreach (ReplicaPlacement replica in group.Descriptor.Replicas)
             {
                 if (replica.Node == leader || replica.Role != ReplicaRole.Voter
-                    || !_round.Node(replica.Node).IsTarget
+                    || _round.Node(replica.Node) is not { IsTarget: true } node
+                    || node.Model.Unready?.Contains(group.Group) == true
                     || !PlacementRound.IsCaughtUp(group, replica) || !_round.IsAlive(group, replica))
                     continue;
                 if (!steps.TryGetValue(leader, out SortedDictionary<NodeName, ModelGroup>? from))

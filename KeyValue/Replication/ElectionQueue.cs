@@ -1,29 +1,44 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Limits how many of a node's replicas begin to look for a leader each second. Thousands of elections at once would
-/// take so much processor time that none ends within its timeout. Thread-safe.
+/// Limits how many of a node's replicas begin to look for a leader, or wake for the cluster's news, each second.
+/// Thousands at once would take so much processor time that no election ends within its timeout. Thread-safe.
 /// </summary>
 internal sealed class ElectionQueue
 {
-    /// <summary>400 replicas are admitted at once, and then 200 each second.</summary>
+    /// <summary>400 replicas are admitted at once, and then up to 200 each second.</summary>
     private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(5), Burst = 400 * Spacing;
+
+    /// <summary>
+    /// At most this many admissions wait for their replicas' turns, so a busy node admits fewer. That also limits each
+    /// tick, and allows the full rate with the default tick of 25 ms.
+    /// </summary>
+    private const int MostOnTheirWay = 5;
 
     private readonly Lock _lock = new();
 
-    // The replicas that are expected to lead go first, so that the nodes work on different groups.
-    private readonly Queue<ElectionTicket> _chosen = new();
-    private readonly Queue<ElectionTicket> _others = new();
-    private readonly HashSet<ElectionTicket> _queued = [];
+    // One for each rank.
+    private readonly Queue<(ElectionTicket Ticket, ElectionRank Rank)>[] _queues = [new(), new(), new()];
+    private readonly HashSet<(ElectionTicket, ElectionRank)> _queued = [];
     private TimeSpan _spentUntil;
+    private int _onTheirWay;
+
+    /// <summary>Whether replicas wait to be admitted.</summary>
+    public bool IsCrowded
+    {
+        get
+        {
+            lock (_lock) return _queued.Count > 0;
+        }
+    }
 
     /// <summary>Whether a replica is admitted now. If not, it is admitted by a later tick.</summary>
-    public bool TryEnter(ElectionTicket ticket, bool isChosen, TimeSpan now)
+    public bool TryEnter(ElectionTicket ticket, ElectionRank rank, TimeSpan now)
     {
         lock (_lock)
         {
             if (_queued.Count == 0 && TrySpend(now)) return true;
-            if (_queued.Add(ticket)) (isChosen ? _chosen : _others).Enqueue(ticket);
+            if (_queued.Add((ticket, rank))) _queues[(int)rank].Enqueue((ticket, rank));
             return false;
         }
     }
@@ -33,18 +48,26 @@ internal sealed class ElectionQueue
         while (TakeNext(now) is { } ticket) ticket.AdmitLater();
     }
 
+    /// <summary>Called when an admission by <see cref="Tick"/> has reached its replica.</summary>
+    public void NoteArrived()
+    {
+        lock (_lock) _onTheirWay--;
+    }
+
     private ElectionTicket? TakeNext(TimeSpan now)
     {
         lock (_lock)
         {
-            while (_queued.Count > 0)
+            while (_queued.Count > 0 && _onTheirWay < MostOnTheirWay)
             {
-                Queue<ElectionTicket> queue = _chosen.Count > 0 ? _chosen : _others;
-                ElectionTicket ticket = queue.Peek();
+                Queue<(ElectionTicket Ticket, ElectionRank Rank)> queue = _queues.First(ranked => ranked.Count > 0);
+                ElectionTicket ticket = queue.Peek().Ticket;
                 bool isWaiting = ticket.IsWaiting;
                 if (isWaiting && !TrySpend(now)) break;
                 _queued.Remove(queue.Dequeue());
-                if (isWaiting) return ticket;
+                if (!isWaiting) continue;
+                _onTheirWay++;
+                return ticket;
             }
             return null;
         }
@@ -56,4 +79,16 @@ internal sealed class ElectionQueue
         _spentUntil = (_spentUntil > now ? _spentUntil : now) + Spacing;
         return true;
     }
+}
+
+/// <summary>The order in which waiting replicas are admitted.</summary>
+internal enum ElectionRank
+{
+    /// <summary>It is expected to lead. These go first, so that the nodes work on different groups.</summary>
+    Chosen,
+
+    Other,
+
+    /// <summary>A silent leader, whose group can serve while it waits.</summary>
+    Leader,
 }

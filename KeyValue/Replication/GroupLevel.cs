@@ -14,15 +14,20 @@ internal sealed class GroupLevel(Replica replica)
 
     private int Number => replica.State.Level.Number;
 
-    /// <summary>Proposes the cluster's level if the group has a lower one and this replica leads.</summary>
+    private int Wanted => Math.Min(replica.Host.Level, FeatureLevel.Highest.Number);
+
+    /// <summary>Whether this replica leads, and its group has a lower level than the cluster.</summary>
+    /// <remarks>A frozen group must not change. It gets the level from the target of its merge, or after it is thawed.
+    /// </remarks>
+    public bool IsDue =>
+        Number < Wanted && replica.Core.Role == Role.Leader && !replica.AwaitsBase && !replica.State.IsFrozen;
+
+    /// <summary>Proposes the cluster's level if that is due.</summary>
     public void Raise()
     {
-        int level = Math.Min(replica.Host.Level, FeatureLevel.Highest.Number);
-        // A frozen group must not change. It gets the level from the target of its merge, or after it is thawed.
-        if (Number >= level || replica.Core.Role != Role.Leader || replica.AwaitsBase || replica.State.IsFrozen) return;
-        if (replica.Now - _levelProposedAt < LevelPatience) return;
+        if (!IsDue || replica.Now - _levelProposedAt < LevelPatience) return;
         _levelProposedAt = replica.Now;
-        replica.Core.ProposeLevel(FeatureLevel.Of(level).Encode(), replica.Now);
+        replica.Core.ProposeLevel(FeatureLevel.Of(Wanted).Encode(), replica.Now);
     }
 
     /// <summary>

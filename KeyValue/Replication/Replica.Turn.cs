@@ -10,11 +10,15 @@ public sealed partial class Replica
     private const int ApplyMaxBytes = 1 << 20;
 
     private Leadership _lastSeen;
+    private volatile bool _hasWaitingTick;
 
     private Leadership SeenNow => new(Core.Role, Core.Term, Core.Leader);
 
     /// <summary>The node of the leader that the core knows; null if unknown.</summary>
     internal NodeName? LeaderNode => NodeOf(Core.Leader);
+
+    /// <inheritdoc cref="RowFetcher.IsFarBehind"/>
+    internal bool IsFarBehind => _requests.Fetcher.IsFarBehind;
 
     /// <inheritdoc cref="FirstCampaigns.IsExpected"/>
     internal bool IsChosenToLead => _campaigns.IsExpected;
@@ -58,6 +62,7 @@ public sealed partial class Replica
         if (!ReferenceEquals(before.Descriptor, State.Descriptor)) Host.Learn(State.Descriptor);
         Level.TellNode();
         _report.Update();
+        _requests.Fetcher.EndTurn();
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();
         Silence.Update();
@@ -77,12 +82,12 @@ public sealed partial class Replica
 
     internal void OnNodeChanged()
     {
-        if (Core.Role == Role.Leader) Core.Wake(Now);
-        else Core.SuspectLeader(Now);
+        if (Silence.Election.TryAdmitToWake()) Silence.Election.Wake();
     }
 
     internal void OnTick()
     {
+        _hasWaitingTick = false;
         if (AwaitsBase) return;
         _storageWatch.Tick();
         Silence.Election.Update();
@@ -224,7 +229,8 @@ public sealed partial class Replica
         Leadership now = SeenNow;
         if (now.Role == Role.Leader) _duties.Clock.Restart();
         _counters.CountElection(_lastSeen, now);
-        Silence.NoteAsked();
+        // An idle group costs more while it waits to fall silent than its election did.
+        if (!Host.Elections.IsCrowded) Silence.NoteAsked();
         _lastSeen = now;
         ReplicaLog.RoleChanged(Logger, Host.Name, Group, Id, now.Role, now.Term, Core.LastEntry.Index, now.Leader);
     }

@@ -202,7 +202,17 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
     /// or has stopped. <see cref="NeedsFewTicks"/> and <see cref="PauseAfterTick"/> say which ticks may be skipped.
     /// </summary>
-    public void Tick() => Post(TickInput.Instance);
+    public void Tick()
+    {
+        _hasWaitingTick = true;
+        Post(TickInput.Instance);
+    }
+
+    /// <summary>
+    /// Completes when the last tick has had its turn. Under overload, further ticks would only take the processors from
+    /// that turn.
+    /// </summary>
+    public Task WaitForLastTickAsync() => _hasWaitingTick ? AskAsync<bool>(static _ => true) : Task.CompletedTask;
 
     /// <summary>Queues a message from a peer, or drops it if the inbox is full.</summary>
     /// <param name="sender">The node it came from.</param>

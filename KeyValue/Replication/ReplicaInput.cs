@@ -54,7 +54,10 @@ internal sealed class LevelInput : ReplicaInput
 {
     public static readonly LevelInput Instance = new();
 
-    public override void Apply(Replica replica) => replica.Level.Raise();
+    public override void Apply(Replica replica)
+    {
+        if (replica.Level.IsDue && replica.Silence.Election.TryAdmitToWake()) replica.Level.Raise();
+    }
 }
 
 internal sealed class PersistedInput(ulong number) : ReplicaInput

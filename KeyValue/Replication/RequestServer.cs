@@ -152,6 +152,8 @@ internal sealed class RequestServer(
             return;
         }
         if (report.WantsKey()) SampleWrite(batch.Span);
+        // A silent group may still be queued for the cluster's new level.
+        if (replica.Core.IsSilent) replica.Level.Raise();
         if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span) || LacksTime(batch.Span))
         {
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));

@@ -8,16 +8,29 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class RowFetcher(Replica replica)
 {
+    /// <summary>A replica that keeps up has far fewer entries under way.</summary>
+    private const ulong MostUsualEntries = 32;
+
     // The last entry whose rows were asked for.
     private LogIndex _asked;
     private bool _isFetching;
     private int _reads;
+    private volatile bool _isFarBehind;
 
     public bool IsIdle => !_isFetching && _reads == 0;
 
     /// <summary>Whether committed entries may have been waiting for their rows since an earlier turn.</summary>
     public bool HoldsEntries =>
         replica.State.Rows.OnDisk is not null && replica.Core.LastApplied < replica.Core.CommitIndex;
+
+    /// <summary>Whether many entries of the log were not applied after the last turn. Any thread may read this.
+    /// </summary>
+    /// <remarks>Entries that seem uncommitted count too, because a restarted replica learns the commit index late.
+    /// </remarks>
+    public bool IsFarBehind => _isFarBehind;
+
+    public void EndTurn() => _isFarBehind = replica.State.Rows.OnDisk is not null
+        && replica.Core.LastEntry.Index.Value > replica.Core.LastApplied.Value + MostUsualEntries;
 
     /// <summary>Returns the first of the next committed entries that can be applied now.</summary>
     public ReadOnlyMemory<LogEntry> TakeReady(ReadOnlyMemory<LogEntry> entries)

@@ -11,6 +11,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
 {
     private TimeSpan _lastAskedAt;
     private NodeName[] _watched = [];
+    private ulong? _leaderLife;
     private TimeSpan? _alarm;
     private volatile bool _isAsleep;
 
@@ -24,6 +25,11 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
 
     /// <summary>Whether the replica has had no request for so long that its group should fall silent.</summary>
     public bool IsDue => replica.Now - _lastAskedAt >= replica.Options.SilenceAfter;
+
+    /// <summary>Whether this is a silent follower whose leader's node is heard, and has not restarted.</summary>
+    public bool HearsItsLeaderAgain => replica.Core.Role != Role.Leader && _watched is [var leader]
+        && _leaderLife is not null && replica.Host.Liveness.LifeOf(leader) == _leaderLife
+        && !replica.Host.Liveness.IsSuspected(leader);
 
     /// <summary>Tells the host whether the replica needs ticks; null if the node ticks the replica.</summary>
     public Action<bool>? SetTicking { get; set; }
@@ -78,6 +84,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     {
         if (nodes.AsSpan().SequenceEqual(_watched)) return;
         _watched = nodes;
+        _leaderLife = nodes is [var leader] ? replica.Host.Liveness.LifeOf(leader) : null;
         replica.Host.Liveness.Watch(replica, nodes, suspected: replica.Core.Role == Role.Leader);
     }
 

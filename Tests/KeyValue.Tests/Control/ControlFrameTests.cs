@@ -44,7 +44,7 @@ public sealed class ControlFrameTests
         Assert.Equal([1, 2], group.LoadSplitKey);
         Assert.Equal([new ModelMember(new ReplicaId(2), true, TimeSpan.FromMilliseconds(30))], group.Members);
         Assert.Equal([new GroupId(9)], report.Left);
-        Assert.Equal([new ReplicaSighting(new GroupId(4), new ReplicaId(6), 8)], report.Leaderless);
+        Assert.Equal([new ReplicaSighting(new GroupId(4), new ReplicaId(6), 8)], report.Unready);
         Assert.Equal(((NodeReport)Messages["report"]).Joining, report.Joining);
         Assert.Equal(new MergeProgress(new(3), true, new(4), new(5)), group.Merges);
         Assert.Equal([new MergeTrouble(new(9), "too large")], report.MergeTroubles);

@@ -628,7 +628,7 @@ public sealed class ControllerTests
         GroupDescriptor split = cluster.DescriptorOf(First) with { End = Bytes.Of("m"), RangeVersion = 2 };
         NodeName empty = cluster.Names.First(n => cluster.MembersOn(n) == 0);
         Assert.Equal(AdministrationStatus.Done, cluster.Complete(new DrainNodeRequest(empty)).Status);
-        registry.Groups[First].Descriptor = split;
+        registry.SetGroup(registry.Groups[First], split);
         Assert.False(registry.CoversAllKeys());
         AdministrationAnswer answer = cluster.Administer(new DrainNodeRequest(empty));
         Assert.Equal(AdministrationStatus.UnderWay, answer.Status);

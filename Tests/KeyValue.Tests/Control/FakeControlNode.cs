@@ -40,7 +40,7 @@ internal sealed class FakeControlNode : IControlNode
 
     public List<(NodeName To, ControlMessage Message)> Sent { get; } = [];
 
-    public List<ReplicaSighting> Leaderless { get; } = [];
+    public List<ReplicaSighting> Unready { get; } = [];
 
     public List<FormationNode> Waiting { get; } = [];
 
@@ -86,7 +86,7 @@ internal sealed class FakeControlNode : IControlNode
 
     public IReadOnlyList<GroupReport> LedGroups() => [];
 
-    public IReadOnlyList<ReplicaSighting> LeaderlessReplicas() => Leaderless;
+    public IReadOnlyList<ReplicaSighting> UnreadyReplicas() => Unready;
 
     public IReadOnlyList<FormationNode> Joining() => Waiting;
 

@@ -220,7 +220,7 @@ internal sealed class MergeWorld : IControlNode
 
     IReadOnlyList<GroupReport> IControlNode.LedGroups() => [];
 
-    IReadOnlyList<ReplicaSighting> IControlNode.LeaderlessReplicas() => [];
+    IReadOnlyList<ReplicaSighting> IControlNode.UnreadyReplicas() => [];
 
     IReadOnlyList<MergeTrouble> IControlNode.MergeTroubles() => [];
 

@@ -61,4 +61,58 @@ public sealed class LargeGroupTests
         Assert.InRange(stage.Cluster.Nodes[behind].Counters[StoreCount.SnapshotReceivedBytes],
             Rows * value.Length, 3 * Rows * value.Length / 2);
     }
+
+    [Fact]
+    public void A_follower_whose_engine_stalls_still_needs_only_one_snapshot()
+    {
+        const int Rows = 60;
+        string value = new('x', 100_000);
+        var stage = new EngineStage(nodes: 3);
+        NodeName behind = stage.Cluster.Followers()[0];
+        stage.Cluster.Isolate(behind);
+        for (int row = 0; row < Rows; row++) stage.Put($"k{row}", value);
+        stage.CutLog(stage.Cluster.Leader());
+        stage.Cluster.EngineOf(behind).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(15));
+        stage.Cluster.Network.Heal();
+        SnapshotSender sender = stage.Cluster.ReplicaOn(stage.Cluster.Leader()).Snapshots.Sender;
+
+        stage.Cluster.RunUntil(() => !sender.IsIdle, Seconds(10), "the transfer has begun");
+        stage.Cluster.RunUntil(() => sender.IsIdle, Seconds(300), "the transfer has ended");
+        Assert.Equal(Rows, stage.Cluster.ReplicaOn(behind).State.KeyCount);
+        Assert.InRange(stage.Cluster.Nodes[behind].Counters[StoreCount.SnapshotReceivedBytes],
+            Rows * value.Length, 11 * Rows * value.Length / 10);
+    }
+
+    [Fact]
+    public void A_restarted_node_gets_no_leaders_until_it_has_applied_its_logs()
+    {
+        var stage = new EngineStage(nodes: 3,
+            change: options => options with { Groups = 3, Controller = new ControllerOptions() });
+        StoreCluster cluster = stage.Cluster;
+        byte[][] keys = [[1], [80], [200]];
+        // Only a replica with a checkpoint has to read its rows.
+        WriteAll();
+        cluster.RunFor(Seconds(1));
+        foreach (Replica replica in Replicas())
+            cluster.Run(() => replica.AskAsync<bool>(asked => asked.Snapshots.Taking.TryTake()));
+        cluster.RunFor(Seconds(1));
+        cluster.CrashNode(stage.FirstNode);
+        for (int round = 0; round < 40; round++) WriteAll();
+        var slow = new TaskCompletionSource();
+        cluster.EngineOf(stage.FirstNode).Latency = () => Replicas().Length == 3 ? slow.Task : Task.CompletedTask;
+        cluster.StartNode(stage.FirstNode);
+
+        cluster.RunFor(Seconds(10));
+        Assert.All(Replicas(), replica => Assert.Equal((true, "follower"), (replica.IsFarBehind, replica.Status.Role)));
+        slow.SetResult();
+        cluster.RunUntil(() => Replicas().Any(replica => replica.Status.Role == "leader"), Seconds(10), "it leads");
+
+        Replica[] Replicas() => [.. (cluster.Nodes.GetValueOrDefault(stage.FirstNode)?.Replicas ?? [])
+            .Where(replica => replica.Group != GroupId.Meta)];
+
+        void WriteAll()
+        {
+            foreach (byte[] key in keys) cluster.Run(async () => await stage.Client.PutAsync(key, key));
+        }
+    }
 }

@@ -36,4 +36,32 @@ public sealed class ElectionQueueTests
         cluster.RunFor(Seconds(10));
         Assert.All(cluster.Nodes.Values.SelectMany(node => node.Replicas), replica => Assert.NotNull(replica.Leader));
     }
+
+    [Fact]
+    public void Silent_followers_wake_in_turn_and_all_have_leaders_after_a_partition_and_after_restarts()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = Groups });
+        StoreNode node = cluster.Nodes[cluster.Names[0]];
+        WaitForSilence();
+
+        cluster.Isolate(node.Name);
+        cluster.RunUntil(() => node.Replicas.Any(replica => !replica.Core.IsSilent), Seconds(2), "followers wake");
+        cluster.RunFor(Seconds(0.05));
+        Assert.Contains(node.Replicas, replica => replica.Core.IsSilent && replica.Silence.Election.IsWaiting);
+        cluster.Network.Heal();
+        WaitForSilence();
+
+        NodeName[] others = [.. cluster.Names.Skip(1)];
+        foreach (NodeName other in others) cluster.CrashNode(other);
+        cluster.RunFor(Seconds(0.75));
+        foreach (NodeName other in others) cluster.StartNode(other);
+        WaitForSilence();
+
+        void WaitForSilence()
+        {
+            cluster.RunFor(Seconds(15));
+            Assert.All(cluster.Nodes.Values.SelectMany(one => one.Replicas), replica => Assert.Equal((true, "leader"),
+                (replica.Core.IsSilent, cluster.ReplicaOn(replica.Leader!.Value, replica.Group).Status.Role)));
+        }
+    }
 }
