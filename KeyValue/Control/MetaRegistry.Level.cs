@@ -38,7 +38,7 @@ internal sealed partial class MetaRegistry
     private int KnownByAll(TimeSpan now)
     {
         var used =
-            _groups.Values.SelectMany(group => group.Descriptor.Replicas).Select(replica => replica.Node).ToHashSet();
+            Groups.Values.SelectMany(group => group.Descriptor.Replicas).Select(replica => replica.Node).ToHashSet();
         int known = FeatureLevel.Highest.Number;
         foreach (NodeEntry node in _nodes.Values)
         {

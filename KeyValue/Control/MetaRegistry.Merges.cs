@@ -61,7 +61,7 @@ internal sealed partial class MetaRegistry
     {
         Invariant.Require(MergeOf(source) is null && MergeOf(target) is null && source != target,
             $"{source} and {target} cannot be merged: they are the same group, or one is part of another merge");
-        ulong range = _groups[source].Descriptor.RangeVersion;
+        ulong range = Groups[source].Descriptor.RangeVersion;
         var entry = new MergeEntry(new PlannedMerge(new MergeId(NextMerge), source, target, range, isAsked, reason));
         NextMerge++;
         _merges[entry.Row.Id] = entry;
@@ -82,12 +82,12 @@ internal sealed partial class MetaRegistry
     public void FinishMerge(MergeEntry entry)
     {
         (MergeId id, GroupId source, GroupId target) = (entry.Row.Id, entry.Row.Source, entry.Row.Target);
-        RemoveGroup(source);
+        _groups.Remove(source);
         _merges.Remove(id);
         _merged[source] = target;
         Durable.Stage(++Revision, new MergedGroup(source, target));
         // If only some of these rows are written, the next controller finishes the merge again.
-        _unwritten.Add(MetaRows.Put(_groups[target].Descriptor));
+        _unwritten.Add(MetaRows.Put(Groups[target].Descriptor));
         _unwritten.Add(MetaRows.Put(new MergedGroup(source, target)));
         _unwritten.Add(MetaRows.DeleteGroup(source));
         _unwritten.Add(MetaRows.DeleteMerge(id));
@@ -100,7 +100,7 @@ internal sealed partial class MetaRegistry
         _failedMerges[(entry.Row.Source, entry.Row.Target)] = (entry.Row.Problem, now);
         // Keeps the controller from retrying the merge at once.
         foreach (GroupId group in new[] { entry.Row.Source, entry.Row.Target })
-            if (_groups.TryGetValue(group, out GroupEntry? known)) known.ChangedAt = now;
+            if (Groups.TryGetValue(group, out GroupEntry? known)) known.ChangedAt = now;
         _unwritten.Add(MetaRows.DeleteMerge(entry.Row.Id));
     }
 
@@ -118,8 +118,8 @@ internal sealed partial class MetaRegistry
 
     public MergeView ViewOf(MergeEntry entry, TimeSpan now)
     {
-        GroupEntry? source = _groups.GetValueOrDefault(entry.Row.Source);
-        GroupEntry? target = _groups.GetValueOrDefault(entry.Row.Target);
+        GroupEntry? source = Groups.GetValueOrDefault(entry.Row.Source);
+        GroupEntry? target = Groups.GetValueOrDefault(entry.Row.Target);
         return new MergeView(source?.Report?.Merges, target?.Report?.Merges,
             source is null ? null : LeaderOf(source, now), target is null ? null : LeaderOf(target, now),
             now - (entry.OrderedAt ?? now), entry.Trouble);
@@ -132,7 +132,7 @@ internal sealed partial class MetaRegistry
         foreach ((GroupId group, GroupId into) in state.Merged)
         {
             _merged[group] = into;
-            RemoveGroup(group);
+            _groups.Remove(group);
         }
     }
 }

@@ -11,14 +11,11 @@ internal sealed partial class MetaRegistry
     private static readonly TimeSpan SplitPatience = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<NodeName, NodeEntry> _nodes = [];
-    private readonly SortedDictionary<GroupId, GroupEntry> _groups = [];
+    private readonly GroupTable _groups = new();
     private readonly List<WriteOperation> _unwritten = [];
     private readonly Dictionary<GroupId, (GroupId Parent, TimeSpan At)> _splitting = [];
     private readonly PlacementOptions _options;
     private readonly FaultPoints _faults;
-
-    // Null after a group's range has changed, or a group has come or gone.
-    private KeyLayout? _layout;
 
     /// <param name="revision">Higher than any revision that this controller has published before.</param>
     public MetaRegistry(Term controller, MetaState state, PlacementOptions options, TimeSpan now, ulong revision = 1,
@@ -33,10 +30,13 @@ internal sealed partial class MetaRegistry
         Durable = new DurableMap(state, revision);
         foreach (NodeRow row in state.Nodes.Values) _nodes[row.Name] = new NodeEntry(row, now);
         foreach (GroupDescriptor group in state.Groups.Values)
-            NoteLearner(_groups[group.Group] = new GroupEntry(group) { ChangedAt = now }, now);
+        {
+            _groups.Set(new GroupEntry(group) { ChangedAt = now }, group);
+            NoteLearner(Groups[group.Group], now);
+        }
         foreach ((GroupId child, GroupId parent) in state.Splits) _splitting[child] = (parent, now);
         foreach ((GroupId group, PlannedMove move) in state.Moves)
-            if (_groups.TryGetValue(group, out GroupEntry? entry)) entry.Move = move;
+            if (Groups.TryGetValue(group, out GroupEntry? entry)) entry.Move = move;
         LoadMerges(state);
         Level = _durableLevel = state.Level;
     }
@@ -60,9 +60,7 @@ internal sealed partial class MetaRegistry
 
     public IReadOnlyDictionary<NodeName, NodeEntry> Nodes => _nodes;
 
-    public IReadOnlyDictionary<GroupId, GroupEntry> Groups => _groups;
-
-    private KeyLayout Layout => _layout ??= KeyLayout.Of(_groups.Values.Select(entry => entry.Descriptor));
+    public IReadOnlyDictionary<GroupId, GroupEntry> Groups => _groups.Entries;
 
     /// <summary>Adds the initial rows of a new cluster.</summary>
     public void Found(FormationRecord formation, bool isBalanceOn, TimeSpan now)
@@ -94,15 +92,15 @@ internal sealed partial class MetaRegistry
 
     public void SetMove(GroupId group, PlannedMove? move)
     {
-        _groups[group].Move = move;
+        Groups[group].Move = move;
         _unwritten.Add(move is null ? MetaRows.DeleteMove(group) : MetaRows.Put(group, move));
     }
 
     /// <summary>Gives up on a group's learner. The next learner goes to another node if possible.</summary>
     public void GiveUp(GroupId group, NodeName node)
     {
-        _groups[group].GaveUpOn = node;
-        if (_groups[group].Move is not null) SetMove(group, null);
+        Groups[group].GaveUpOn = node;
+        if (Groups[group].Move is not null) SetMove(group, null);
     }
 
     /// <summary>Allocates a group id that has never been used.</summary>
@@ -129,7 +127,7 @@ internal sealed partial class MetaRegistry
     {
         foreach ((GroupId child, (_, TimeSpan at)) in _splitting.ToArray())
         {
-            if (!_groups.ContainsKey(child) && now - at < SplitPatience) continue;
+            if (!Groups.ContainsKey(child) && now - at < SplitPatience) continue;
             _splitting.Remove(child);
             _unwritten.Add(MetaRows.DeleteSplit(child));
         }
@@ -171,11 +169,11 @@ internal sealed partial class MetaRegistry
         if (report.IsFull)
         {
             var led = report.Groups.Select(group => group.Group).ToHashSet();
-            foreach (GroupEntry entry in _groups.Values)
+            foreach (GroupEntry entry in Groups.Values)
                 if (entry.Leader == from && !led.Contains(entry.Descriptor.Group)) entry.Leader = null;
         }
         foreach (GroupId group in report.Left)
-            if (_groups.TryGetValue(group, out GroupEntry? entry) && entry.Leader == from) entry.Leader = null;
+            if (Groups.TryGetValue(group, out GroupEntry? entry) && entry.Leader == from) entry.Leader = null;
         foreach (GroupReport group in report.Groups) Take(from, group, now);
         foreach (MergeTrouble trouble in report.MergeTroubles)
             if (_merges.TryGetValue(trouble.Merge, out MergeEntry? merge)) merge.Trouble ??= trouble.Reason;
@@ -185,7 +183,7 @@ internal sealed partial class MetaRegistry
     /// <summary>Orders to delete replicas that their group has removed, and all replicas of merged groups.</summary>
     /// <param name="node">The node that holds the replicas.</param>
     public IEnumerable<RetireDecision> Retirements(NodeName node, IReadOnlyList<ReplicaSighting> sightings) =>
-        KeyValue.Retirements.Among(sightings, node, group => _groups.GetValueOrDefault(group)?.Descriptor,
+        KeyValue.Retirements.Among(sightings, node, group => Groups.GetValueOrDefault(group)?.Descriptor,
             Durable.IsMerged);
 
     public ClusterModel Model(TimeSpan now) => new(
@@ -194,7 +192,7 @@ internal sealed partial class MetaRegistry
             {
                 Unready = node.Unready,
             }, now))],
-        [.. _groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
+        [.. Groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
 
     /// <summary>
     /// Whether the controller is still waiting for some node's first report. It waits a limited time for each node,
@@ -217,7 +215,7 @@ internal sealed partial class MetaRegistry
 
     /// <summary>A group that has a replica on a node, and no majority of voters that report; null if there is none.
     /// </summary>
-    public GroupDescriptor? FindWithoutMajority(NodeName node, TimeSpan now) => _groups.Values
+    public GroupDescriptor? FindWithoutMajority(NodeName node, TimeSpan now) => Groups.Values
         .Select(entry => entry.Descriptor).FirstOrDefault(group => group.Replicas.Any(replica => replica.Node == node)
             && group.Replicas.Where(replica => replica.Role != ReplicaRole.Learner)
                 .Sum(voter => Reports(voter.Node, now) ? 1 : -1) <= 0);
@@ -230,7 +228,7 @@ internal sealed partial class MetaRegistry
     public GroupEntry? Find(ReadOnlySpan<byte> key)
     {
         GroupEntry? found = null;
-        foreach (GroupEntry entry in _groups.Values)
+        foreach (GroupEntry entry in Groups.Values)
         {
             if (entry.Descriptor.Group == GroupId.Meta || !entry.Descriptor.Contains(key)) continue;
             if (found is null || entry.Descriptor.RangeVersion > found.Descriptor.RangeVersion) found = entry;
@@ -243,7 +241,7 @@ internal sealed partial class MetaRegistry
     /// yet. That group has replicas wherever its parent had them, so until it reports, no node can be assumed to be
     /// empty.
     /// </summary>
-    public bool CoversAllKeys() => !Layout.HasGap;
+    public bool CoversAllKeys() => !_groups.Layout.HasGap;
 
     /// <summary>The time since the node's last report. A node that has never reported counts as suspected.</summary>
     private TimeSpan UnheardFor(NodeEntry node, TimeSpan now)
@@ -277,13 +275,11 @@ internal sealed partial class MetaRegistry
     private void Take(NodeName from, GroupReport report, TimeSpan now)
     {
         GroupDescriptor told = report.Descriptor;
-        bool isKnown = _groups.TryGetValue(told.Group, out GroupEntry? entry);
+        bool isKnown = Groups.TryGetValue(told.Group, out GroupEntry? entry);
         bool isOld = isKnown && (told.RangeVersion < entry!.Descriptor.RangeVersion
             || told.ConfigVersion < entry.Descriptor.ConfigVersion
             || (entry.Report is { } before && report.Term < before.Term && entry.Leader is not null));
-        // This spares nearly all reports a comparison with every other group.
-        bool isAlone = isKnown && HaveSameRange(told, entry!.Descriptor) && !Layout.HasOverlap;
-        bool isStale = isOld || _merged.ContainsKey(told.Group) || (!isAlone && IsOverruled(told));
+        bool isStale = isOld || _merged.ContainsKey(told.Group) || _groups.IsOverruled(told);
         if (isStale && !_faults.Has(FaultPoint.StaleDescriptorAccepted))
         {
             StaleReports++;
@@ -307,27 +303,11 @@ internal sealed partial class MetaRegistry
         if (entry.Learner.Id != learner) entry.Learner = (learner, now);
     }
 
-    /// <summary>Whether another group has a newer range that overlaps this one.</summary>
-    private bool IsOverruled(GroupDescriptor told) => told.Group != GroupId.Meta && _groups.Values.Any(other =>
-        other.Descriptor.Group != told.Group && other.Descriptor.Group != GroupId.Meta
-        && other.Descriptor.RangeVersion > told.RangeVersion && other.Descriptor.Overlaps(told.Start, told.End));
-
-    private static bool HaveSameRange(GroupDescriptor one, GroupDescriptor other) =>
-        one.Start.AsSpan().SequenceEqual(other.Start) && one.End.AsSpan().SequenceEqual(other.End);
-
-    private void RemoveGroup(GroupId group)
-    {
-        _groups.Remove(group);
-        _layout = null;
-    }
-
     /// <summary>Adds a group or changes its descriptor.</summary>
     public void SetGroup(GroupEntry entry, GroupDescriptor descriptor)
     {
-        if (!_groups.ContainsKey(descriptor.Group) || !HaveSameRange(entry.Descriptor, descriptor)) _layout = null;
-        entry.Descriptor = descriptor;
+        _groups.Set(entry, descriptor);
         Durable.Stage(++Revision, descriptor);
-        _groups[descriptor.Group] = entry;
         _unwritten.Add(MetaRows.Put(descriptor));
         if (descriptor.Group.Value >= NextGroup)
         {

@@ -10,7 +10,6 @@ public sealed partial class Replica
     private const int ApplyMaxBytes = 1 << 20;
 
     private Leadership _lastSeen;
-    private volatile bool _hasWaitingTick;
 
     private Leadership SeenNow => new(Core.Role, Core.Term, Core.Leader);
 
@@ -87,7 +86,7 @@ public sealed partial class Replica
 
     internal void OnTick()
     {
-        _hasWaitingTick = false;
+        Silence.Ticks.IsTickWaiting = false;
         if (AwaitsBase) return;
         _storageWatch.Tick();
         Silence.Election.Update();

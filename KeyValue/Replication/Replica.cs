@@ -204,7 +204,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// </summary>
     public void Tick()
     {
-        _hasWaitingTick = true;
+        Silence.Ticks.IsTickWaiting = true;
         Post(TickInput.Instance);
     }
 
@@ -212,7 +212,8 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// Completes when the last tick has had its turn. Under overload, further ticks would only take the processors from
     /// that turn.
     /// </summary>
-    public Task WaitForLastTickAsync() => _hasWaitingTick ? AskAsync<bool>(static _ => true) : Task.CompletedTask;
+    public Task WaitForLastTickAsync() =>
+        Silence.Ticks.IsTickWaiting ? AskAsync<bool>(static _ => true) : Task.CompletedTask;
 
     /// <summary>Queues a message from a peer, or drops it if the inbox is full.</summary>
     /// <param name="sender">The node it came from.</param>

@@ -12,6 +12,14 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
     // Both are TimeSpan.Ticks on the node's clock, and 0 while the replica needs every tick.
     private long _followsUntil;
     private long _nextHeartbeatAt;
+    private volatile bool _isTickWaiting;
+
+    /// <summary>Whether a tick has been posted and has not had its turn. Any thread may set this.</summary>
+    public bool IsTickWaiting
+    {
+        get => _isTickWaiting;
+        set => _isTickWaiting = value;
+    }
 
     /// <inheritdoc cref="Replica.NeedsFewTicks"/>
     public bool NeedsFewTicks => (replica.Now + Heartbeat).Ticks < Volatile.Read(ref _followsUntil);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Client;
 using Orleans.Raft.KeyValue;
 
@@ -62,7 +63,9 @@ public sealed class SiloProcessTests : IDisposable
             await using StoreClient client =
                 await StoreClient.ConnectAsync(builder => builder.UseGatewayHosts($"127.0.0.1:{_gatewayPort}"));
             await client.Store.PutAsync("a", "1");
-            await RestoreAtStartTests.WaitForBackupOfAsync(client.Store);
+            DateTimeOffset written = TimeProvider.System.GetUtcNow();
+            await RaftTestCluster.WaitAsync("there is a new backup", async () =>
+                (await BackupRecords.Schedule.ReadAsync(client.Store, default)).Record?.Good?.Moment > written);
         }
         Directory.Delete(Path.Combine(_directory, "silo-1"), recursive: true);
 

@@ -128,15 +128,13 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Equal(value, (await restored.GetAsync(new byte[] { 11 }))?.ToArray());
     }
 
-    internal static Task<GoodBackup> WaitForBackupAsync(IHost host) => WaitForBackupOfAsync(host.Get<IKeyValueStore>());
-
     /// <summary>Waits for a good backup whose moment is after now.</summary>
-    internal static async Task<GoodBackup> WaitForBackupOfAsync(IKeyValueStore store)
+    internal static async Task<GoodBackup> WaitForBackupAsync(IHost host)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         GoodBackup? good = null;
         await RaftTestCluster.WaitAsync("there is a new backup", async () => (good =
-            (await BackupRecords.Schedule.ReadAsync(store, default)).Record?.Good)?.Moment > now);
+            (await BackupRecords.Schedule.ReadAsync(host.Get<IKeyValueStore>(), default)).Record?.Good)?.Moment > now);
         return good!;
     }
 

@@ -1,0 +1,44 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>The groups that the controller knows, and how their ranges fit together. Not thread-safe.</summary>
+internal sealed class GroupTable
+{
+    private readonly SortedDictionary<GroupId, GroupEntry> _entries = [];
+
+    // Null after a group's range has changed, or a group has come or gone.
+    private KeyLayout? _layout;
+
+    /// <summary>Sorted by id.</summary>
+    public IReadOnlyDictionary<GroupId, GroupEntry> Entries => _entries;
+
+    public KeyLayout Layout => _layout ??= KeyLayout.Of(_entries.Values.Select(entry => entry.Descriptor));
+
+    /// <summary>Adds an entry, or changes its descriptor.</summary>
+    public void Set(GroupEntry entry, GroupDescriptor descriptor)
+    {
+        if (!HasRangeOf(descriptor)) _layout = null;
+        entry.Descriptor = descriptor;
+        _entries[descriptor.Group] = entry;
+    }
+
+    public void Remove(GroupId group)
+    {
+        _entries.Remove(group);
+        _layout = null;
+    }
+
+    /// <summary>Whether another group has a newer range that overlaps this one.</summary>
+    public bool IsOverruled(GroupDescriptor told)
+    {
+        // This spares nearly all reports a comparison with every other group.
+        if (told.Group == GroupId.Meta || (HasRangeOf(told) && !Layout.HasOverlap)) return false;
+        return _entries.Values.Any(other => other.Descriptor.Group != told.Group
+            && other.Descriptor.Group != GroupId.Meta && other.Descriptor.RangeVersion > told.RangeVersion
+            && other.Descriptor.Overlaps(told.Start, told.End));
+    }
+
+    private bool HasRangeOf(GroupDescriptor group) => _entries.GetValueOrDefault(group.Group)?.Descriptor is { } known
+        && known.Start.AsSpan().SequenceEqual(group.Start) && known.End.AsSpan().SequenceEqual(group.End);
+}
