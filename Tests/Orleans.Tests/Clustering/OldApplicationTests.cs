@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;
 
@@ -40,6 +41,31 @@ public sealed class OldApplicationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_data_directory_of_the_second_release_keeps_its_rows_through_conversions()
+    {
+        List<(string Key, string Value, long Version, bool Expires)>? first = null;
+        foreach (StoreEngine? engine in new StoreEngine?[] { null, StoreEngine.Disk, StoreEngine.Memory })
+        {
+            IHost silo = await StartAsync("a", engine);
+            IKeyValueStore store = silo.Get<IKeyValueStore>();
+            List<(string Key, string Value, long Version, bool Expires)> rows = [];
+            await foreach (KeyValueEntry entry in store.ScanAsync(KeyRange.All))
+            {
+                // These rows belong to the running process.
+                if (entry.Key.Span.StartsWith("~orleans/directory/"u8)) continue;
+                VersionedValue row = (await store.ReadAsync(entry.Key))!;
+                rows.Add((Convert.ToHexString(entry.Key.Span), Convert.ToHexString(row.Value.Span), row.Version,
+                    row.TimeLeft is not null));
+            }
+            Assert.Equal(first ??= rows, rows);
+            NodeStatus node = Assert.Single(silo.Get<SiloNodes>().Hosted).Store!.GetStatus();
+            Assert.Equal(engine == StoreEngine.Disk, node.Health!.Engine is not null);
+            await _silos.StopAsync(silo);
+        }
+        await RequireRowsAsync(await StartAsync("a", StoreEngine.Disk));
+    }
+
+    [Fact]
     public async Task A_backup_of_the_second_release_is_restored_and_its_watchers_start_again()
     {
         IHost silo = await StartAsync("new");
@@ -69,7 +95,8 @@ public sealed class OldApplicationTests : IAsyncLifetime
         Assert.Equal(("1", 12), (early!.Text, early.Version));
     }
 
-    private Task<IHost> StartAsync(string folder) => _silos.StartAsync(folder, parts: builder => builder
+    private Task<IHost> StartAsync(string folder, StoreEngine? engine = null) => _silos.StartAsync(folder,
+        options => options.Engine = engine, builder => builder
         .UseOrleansRaft().AddOrleansRaftGrainDirectory(ProviderCluster.DirectoryName).AddOrleansRaftDistributedCache()
         .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions());
 }
