@@ -37,8 +37,9 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         ? new DiskCheckpoint(_access, storage, state)
         : files.BeginCheckpoint(storage, state);
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state) =>
-        state.Rows.OnDisk is not { } disk ? files.BeginTransfer(storage, state)
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
+        state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint)
+        : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits)
         : state.LastApplied.Index > LogIndex.Zero ? new ViewTransfer(state.Snapshot(), disk)
         : null;
 
@@ -52,6 +53,21 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public void Tick(TimeSpan now) => keeper.Tick(now);
 
     public Task CloseAsync() => keeper.CloseAsync();
+
+    /// <remarks>Reads the checkpoint's header within the turn, which is rare enough.</remarks>
+    private ViewTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits)
+    {
+        if (storage.Snapshot is not { } file || rows.PinCheckpoint() is not { } source) return null;
+        try
+        {
+            using GroupState saved = Read(source, file, limits);
+            return new ViewTransfer(saved.Snapshot(), rows);
+        }
+        finally
+        {
+            source.Release();
+        }
+    }
 
     private async Task<GroupState> OpenOnDiskAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits)
     {

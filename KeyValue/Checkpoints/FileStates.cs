@@ -24,7 +24,7 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
     public ICheckpoint BeginCheckpoint(IReplicaStorage storage, GroupState state) =>
         new Checkpoint(storage, state.Lend());
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state) =>
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
         storage.Snapshot is { } file ? new FileTransfer(storage, file) : null;
 
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>

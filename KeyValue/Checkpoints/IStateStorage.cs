@@ -34,7 +34,8 @@ internal interface IStateStorage
     /// <summary>
     /// Chooses what to send to a follower; null if a checkpoint must be taken first. Call it within the replica's turn.
     /// </summary>
-    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state);
+    /// <param name="onlyCheckpoint">Whether the follower must get the later entries from the log.</param>
+    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint);
 
     /// <summary>Prepares for the snapshot that begins with a chunk.</summary>
     IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits);

@@ -188,6 +188,10 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
     public IRowView Lend() => View();
 
+    /// <summary>The space of these rows as it is now; null if they have none of their own. The caller releases it.
+    /// </summary>
+    public RowSource? PinCheckpoint() => _saved?.Source is { Lease: not null } source ? source.Pin() : null;
+
     public IRowFetch BeginFetch() => new RowFetch(_access, this, _saved, _ticket);
 
     public Task<T> RunAsync<T>(Func<T> work) => _access.Engine.RunAsync(work, isUrgent: false);

@@ -32,7 +32,10 @@ internal sealed class SnapshotSender(Replica replica)
         if (_sending.Remove(follower, out SnapshotSending? old)) End(old);
         _awaiting.Remove(follower);
         if (replica.Core.Role != Role.Leader) return;
-        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State) is not { } content)
+        // A new group that has committed nothing has no snapshot to give, and may need this follower for its majority.
+        // So the follower must not skip the split.
+        bool onlyCheckpoint = replica.Snapshots.SplitOff.NeedAppliedEntries();
+        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State, onlyCheckpoint) is not { } content)
         {
             Await(follower);
             return;

@@ -84,6 +84,28 @@ public sealed class LargeGroupTests
     }
 
     [Fact]
+    public void A_follower_does_not_skip_a_split_whose_new_group_needs_it_for_its_first_majority()
+    {
+        var stage = new EngineStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        (NodeName leader, NodeName other, NodeName behind) =
+            (cluster.Leader(), cluster.Followers()[0], cluster.Followers()[1]);
+        cluster.Isolate(behind);
+        foreach (string key in new[] { "a", "z" }) stage.Put(key, "v");
+        cluster.RunFor(Seconds(0.5));
+        stage.CutLog(other);
+        var child = new GroupId(2);
+        cluster.Begin(() => cluster.ReplicaOn(leader).SplitAsync(Bytes.Of("m"), child, rangeVersion: 1));
+        cluster.RunUntil(() => cluster.Nodes[other].FindOwn(child) is not null, Seconds(5), "the split is applied");
+        cluster.CrashNode(leader);
+        cluster.Network.Heal();
+
+        cluster.RunUntil(() => cluster.Nodes[behind].Find(child) is { State.KeyCount: 1, Status.Applied.Value: > 0 },
+            Seconds(30), "the new group has committed an entry");
+        Assert.True(cluster.Nodes[behind].Counters[StoreCount.SnapshotReceivedBytes] > 0);
+    }
+
+    [Fact]
     public void A_restarted_node_gets_no_leaders_until_it_has_applied_its_logs()
     {
         var stage = new EngineStage(nodes: 3,
