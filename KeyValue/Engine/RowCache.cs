@@ -16,6 +16,7 @@ internal sealed class RowCache
 
     private readonly RowCacheShard[] _shards;
     private long _lastOwner;
+    private long _limitBytes;
 
     public RowCache(long limitBytes)
     {
@@ -28,8 +29,12 @@ internal sealed class RowCache
     /// <summary>The estimated heap use.</summary>
     public long Bytes => _shards.Sum(shard => shard.Bytes);
 
+    /// <summary>The part of the limit that no row has needed yet.</summary>
+    public long SpareBytes => Math.Max(0, Volatile.Read(ref _limitBytes) - Bytes);
+
     public void Limit(long bytes)
     {
+        Volatile.Write(ref _limitBytes, bytes);
         foreach (RowCacheShard shard in _shards) shard.Limit(bytes / _shards.Length);
     }
 

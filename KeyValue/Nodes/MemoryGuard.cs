@@ -107,9 +107,11 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         // Unsaved changes count as log, because a checkpoint frees both.
         long[] data = Array.ConvertAll(replicas, replica => replica.LastingBytes);
         EngineAccess? engine = node.States.Engine;
-        var use = new MemoryUse(data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(),
-            engine is null ? options.Replica.NodeLogBytes : EngineBudgetOf(_budget).LogBytes(options.Replica),
-            engine?.Cache.Bytes ?? 0);
+        long mostLogBytes = engine is null
+            ? options.Replica.NodeLogBytes
+            : EngineBudgetOf(_budget).LogBytes(options.Replica, engine.Cache.SpareBytes);
+        var use = new MemoryUse(
+            data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes, engine?.Cache.Bytes ?? 0);
         return _starting.IsOver ? use : _starting.Include(use);
     }
 
