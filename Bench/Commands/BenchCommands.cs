@@ -22,6 +22,7 @@ internal static class BenchCommands
         OrleansCommand.Create(options),
         GrainStateCommand.Create(options),
         GrainStateCommand.CreateStep(),
+        StreamsCommand.Create(options),
         StoreCommands.CreateTransactions(options),
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),

@@ -21,8 +21,9 @@ internal static class GrainStateCommand
         {
             string data = parsed.GetValue(options.Data)!;
             var duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
-            await using var load = new GrainStateLoad(data, parsed.GetValue(callers), parsed.GetValue(bytes));
-            await load.StartAsync(duration, cancellation);
+            await using var cluster = new ApplicationCluster(data);
+            await cluster.StartAsync(duration, cancellation);
+            var load = new GrainStateLoad(cluster.Grains, parsed.GetValue(callers), parsed.GetValue(bytes));
             Console.WriteLine($"{MachineFacts.Describe(data)}; {parsed.GetValue(callers)} callers, states of "
                 + $"{parsed.GetValue(bytes)} bytes");
             await CompareAsync((storage, fromClient) => load.RunAsync(storage, fromClient, duration, cancellation),
@@ -35,26 +36,26 @@ internal static class GrainStateCommand
     public static Command CreateStep()
     {
         var silo = new Argument<string>("silo");
-        var command = new Command(GrainStateSilo.StepName) { silo };
+        var command = new Command(ApplicationSilo.StepName) { silo };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) =>
-            JsonSerializer.Deserialize<GrainStateSilo>(parsed.GetValue(silo)!)!.RunAsync(cancellation));
+            JsonSerializer.Deserialize<ApplicationSilo>(parsed.GetValue(silo)!)!.RunAsync(cancellation));
         return command;
     }
 
     private static async Task CompareAsync(Func<string, bool, Task<GrainStateRun>> run, int rounds)
     {
         // Both kinds of storage get the same total warm-up time.
-        foreach (string storage in GrainStateSilo.AdoNetStorages.Keys)
+        foreach (string storage in ApplicationSilo.AdoNetStorages.Keys)
         {
             foreach (bool fromClient in (bool[])[false, true])
             {
-                await run(GrainStateSilo.RaftStorage, fromClient);
+                await run(ApplicationSilo.RaftStorage, fromClient);
                 await run(storage, fromClient);
             }
         }
         var trials = new Dictionary<string, double>();
-        foreach (string storage in GrainStateSilo.AdoNetStorages.Keys)
+        foreach (string storage in ApplicationSilo.AdoNetStorages.Keys)
         {
             trials[storage] = (await run(storage, false)).PerSecond;
             Console.WriteLine($"trial of {storage}: {trials[storage]:N0}/s");
@@ -67,12 +68,12 @@ internal static class GrainStateCommand
             List<GrainStateRun> ours = [], theirs = [];
             for (int round = 0; round < rounds; round++)
             {
-                ours.Add(await run(GrainStateSilo.RaftStorage, fromClient));
+                ours.Add(await run(ApplicationSilo.RaftStorage, fromClient));
                 theirs.Add(await run(best, fromClient));
             }
             string callers = fromClient ? "a client's calls" : "grains";
             Samples ratio = Collect(ours, r => r.PerSecond).DividedBy(Collect(theirs, r => r.PerSecond));
-            table.Add([callers, GrainStateSilo.RaftStorage, .. Cells(ours), ratio.ToString("0.0")]);
+            table.Add([callers, ApplicationSilo.RaftStorage, .. Cells(ours), ratio.ToString("0.0")]);
             table.Add([callers, best, .. Cells(theirs), ""]);
         }
         Console.WriteLine();

@@ -1,53 +1,19 @@
 using System.Diagnostics;
-using System.Text.Json;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
-using Orleans.Raft.PostgreSql;
-using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Bench;
 
 /// <summary>The result of one run of grain state writes.</summary>
 internal sealed record GrainStateRun(double PerSecond, double P50Milliseconds, double P99Milliseconds);
 
-/// <summary>A PostgreSQL server, three silo processes and a client. All are removed when this is disposed.</summary>
-internal sealed class GrainStateLoad(string parentDirectory, int callers, int stateBytes) : IAsyncDisposable
+/// <summary>Grains that write their states.</summary>
+internal sealed class GrainStateLoad(IGrainFactory factory, int callers, int stateBytes)
 {
-    private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
-    private readonly List<Process> _silos = [];
-    private PostgresServer? _server;
-    private IHost? _client;
-
-    /// <param name="longestRun">The longest duration that will be measured.</param>
-    public async Task StartAsync(TimeSpan longestRun, CancellationToken cancellationToken)
-    {
-        string database = await StartDatabaseAsync();
-        int primary = Ports.FreePort();
-        int[] gateways = new int[GrainStateSilo.Count];
-        for (int i = 0; i < gateways.Length; i++)
-        {
-            gateways[i] = Ports.FreePort();
-            int port = i == 0 ? primary : Ports.FreePort();
-            StartSilo(new GrainStateSilo(i, port, gateways[i], primary, _data.Path, database));
-        }
-        foreach (Process silo in _silos)
-        {
-            if (await silo.StandardOutput.ReadLineAsync(cancellationToken) != GrainStateSilo.Ready)
-                throw new BenchException("A silo did not start; its error is above.");
-        }
-        _client = new HostBuilder().UseOrleansClient(client => client.UseLocalhostClustering(gateways)
-            .Configure<ClientMessagingOptions>(options => options.ResponseTimeout += longestRun)).Build();
-        await _client.StartAsync(cancellationToken);
-    }
-
     /// <summary>Lets each caller write the state of its own grain. Any failed write ends the benchmark.</summary>
     /// <param name="fromClient">If true, each write is a call from the client. Otherwise grains write in a
     /// loop.</param>
     public async Task<GrainStateRun> RunAsync(
         string storage, bool fromClient, TimeSpan duration, CancellationToken cancellationToken)
     {
-        var factory = _client!.Services.GetRequiredService<IGrainFactory>();
         IStateWriterGrain[] grains =
             [.. Enumerable.Range(0, callers).Select(i => factory.GetGrain<IStateWriterGrain>(i, storage, null))];
         await Task.WhenAll(grains.Select(grain => grain.Write(stateBytes))).WaitAsync(cancellationToken);
@@ -59,49 +25,5 @@ internal sealed class GrainStateLoad(string parentDirectory, int callers, int st
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         float[] all = [.. byCaller.SelectMany(milliseconds => milliseconds).Order()];
         return new GrainStateRun(all.Length / seconds, all[all.Length / 2], all[(int)(all.Length * 0.99)]);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        _client?.Dispose();
-        foreach (Process silo in _silos)
-        {
-            silo.Kill();
-            await silo.WaitForExitAsync();
-            silo.Dispose();
-        }
-        if (_server is not null) await _server.DisposeAsync();
-        _data.Dispose();
-    }
-
-    private async Task<string> StartDatabaseAsync()
-    {
-        if (!PostgresServer.IsAvailable(out string reason)) throw new BenchException(reason);
-        try
-        {
-            _server = await PostgresServer.StartInAsync(
-                _data.Path, "shared_buffers=256MB", "max_wal_size=4GB", "plan_cache_mode=force_generic_plan");
-        }
-        catch (InvalidOperationException failure)
-        {
-            throw new BenchException($"PostgreSQL does not start in {_data.Path}: {failure.Message.TrimEnd()} "
-                + "Its user must be able to enter that directory; use --data to choose another.");
-        }
-        using var schema = new StreamReader(typeof(GrainStateLoad).Assembly.GetManifestResourceStream("orleans.sql")!);
-        // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,
-        // because the planner would choose them for so small a table.
-        await _server.ExecuteAsync(await schema.ReadToEndAsync(),
-            "alter table orleans_raft_grain_state set (fillfactor = 20)",
-            "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
-        return _server.ConnectionString();
-    }
-
-    private void StartSilo(GrainStateSilo silo)
-    {
-        ProcessStartInfo info = ChildProcess.Self(GrainStateSilo.StepName, JsonSerializer.Serialize(silo));
-        info.RedirectStandardInput = info.RedirectStandardOutput = true;
-        // As in the Silo program: idle threads sleep instead of spinning, because the processes share the cores.
-        info.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-        _silos.Add(Process.Start(info)!);
     }
 }

@@ -9,7 +9,8 @@ internal sealed record StoredRecord(ReadOnlyMemory<byte>? Value, RecordVersion V
 
 /// <summary>The result of a conditional write.</summary>
 /// <param name="Version">The new version or, after a conflict, the version number that is currently stored.</param>
-internal readonly record struct RecordWrite(bool Applied, RecordVersion Version);
+/// <param name="Refusal">The caller's own condition that failed, if one did.</param>
+internal readonly record struct RecordWrite(bool Applied, RecordVersion Version, TransactionConflict? Refusal = null);
 
 /// <summary>
 /// Keeps records: values of any size that change atomically. A small value takes one row and one write. A large one is
@@ -43,15 +44,22 @@ internal sealed class RecordStore(IKeyValueStore store)
         return null;
     }
 
+    /// <summary>Reads a record's version without its chunks.</summary>
+    public async Task<RecordVersion> VersionOfAsync(byte[] key, CancellationToken token) =>
+        await store.ReadAsync(key, default, token) is { } row
+            ? new RecordVersion(row.Version, HasChunks: RecordHead.Decode(key, row.Value).Chunks is not null)
+            : default;
+
     /// <summary>Writes a record if it still has the expected version.</summary>
     /// <param name="stamp">Must differ from that of every other write; null for a random one.</param>
     /// <param name="useReserve">Whether a full store must take this write too.</param>
+    /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
     public async Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
-        CancellationToken token, long? stamp = null, bool useReserve = false)
+        CancellationToken token, long? stamp = null, bool useReserve = false, Action<StoreTransaction>? also = null)
     {
         ChunkSet? chunks = await UploadIfLargeAsync(key, value, useReserve, token);
         byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
-        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, token);
+        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, also, token);
     }
 
     /// <summary>
@@ -74,8 +82,10 @@ internal sealed class RecordStore(IKeyValueStore store)
 
     /// <summary>Removes a record's value if the record still has the expected version.</summary>
     /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
-    public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token) =>
-        ReplaceHeadAsync(key, delete ? null : RecordHead.Cleared(), chunks: null, expected, useReserve: true, token);
+    /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
+    public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token,
+        Action<StoreTransaction>? also = null) => ReplaceHeadAsync(
+        key, delete ? null : RecordHead.Cleared(), chunks: null, expected, useReserve: true, also, token);
 
     /// <summary>
     /// Writes a record regardless of its version. The marker row of its chunks is kept, so the sweep removes the chunks
@@ -108,12 +118,14 @@ internal sealed class RecordStore(IKeyValueStore store)
         return chunks;
     }
 
-    private async Task<RecordWrite> ReplaceHeadAsync(
-        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, bool useReserve, CancellationToken token)
+    private async Task<RecordWrite> ReplaceHeadAsync(byte[] key, byte[]? head, ChunkSet? chunks,
+        RecordVersion expected, bool useReserve, Action<StoreTransaction>? also, CancellationToken token)
     {
         StoreTransaction transaction = _chunks.Begin(useReserve).RequireVersion(key, expected.Number);
         if (head is null) transaction.Delete(key);
         else transaction.Put(key, head);
+        also?.Invoke(transaction);
+        int conditions = transaction.Conditions.Count;
         // FindAsync may return the chunks of a newer version. They are not deleted, because the transaction's version
         // check fails in that case.
         if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(transaction, old);
@@ -123,8 +135,9 @@ internal sealed class RecordStore(IKeyValueStore store)
         if (result.Conflict is not { } conflict)
             return new RecordWrite(Applied: true, head is null ? default : new(result.Versions[0], chunks is not null));
         if (chunks is not null) await _chunks.DiscardAsync(chunks, token);
-        return conflict.Condition == 0
-            ? new RecordWrite(Applied: false, new RecordVersion(conflict.Version, HasChunks: false))
+        if (conflict.Condition == 0) return new RecordWrite(Applied: false, new(conflict.Version, HasChunks: false));
+        return conflict.Condition < conditions
+            ? new RecordWrite(Applied: false, expected, conflict)
             : throw ChunkStore.Interrupted(key);
     }
 

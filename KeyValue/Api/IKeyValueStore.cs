@@ -145,6 +145,17 @@ public interface IKeyValueStore
         return count;
     }
 
+    /// <summary>
+    /// Adds a row whose key sorts after those of all earlier rows that were added with this prefix, and returns its
+    /// sequence number. The numbers rise, with gaps. <see cref="StoreQueue"/> reads such rows.
+    /// </summary>
+    /// <param name="prefix">The key is the prefix and the number in 16 hexadecimal digits. Write no other keys that
+    /// begin with it.</param>
+    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
+    Task<long> EnqueueAsync(
+        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        Task.FromException<long>(new NotSupportedException($"{GetType().Name} does not implement EnqueueAsync."));
+
     /// <summary>Reads a key's value, version and remaining time to live; null if the key is missing.</summary>
     Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default) =>

@@ -86,11 +86,19 @@ public sealed partial class KvClient
         string what, KeyRange range, ColumnFamily family, CancellationToken token)
     {
         range = new KeyRange(Copy(range.Start), Copy(range.End));
-        TimeSpan deadline = NextDeadline(), refusesAt = Now + (Options.BoundedTimeout / 2);
+        TimeSpan deadline = NextDeadline();
         StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, token);
         ArgumentChecks.CheckBound(range.Start, routes.Limits);
         ArgumentChecks.CheckEnd(range.End, routes.Limits);
         ArgumentChecks.CheckFamily(family);
+        await RequireRangesAsync(what, deadline, token);
+        return range;
+    }
+
+    /// <exception cref="UpgradeNeededException">The cluster is below <see cref="FeatureLevel.Ranges"/>.</exception>
+    private async Task RequireRangesAsync(string what, TimeSpan deadline, CancellationToken token)
+    {
+        TimeSpan refusesAt = deadline - (Options.BoundedTimeout / 2);
         // A cluster that has just been upgraded raises its level within a second or two.
         for (int failures = 1; _routes!.Ranges.Level < FeatureLevel.Ranges; failures++)
         {
@@ -101,6 +109,5 @@ public sealed partial class KvClient
             await LoadRoutesAsync(deadline, token);
             await WaitForLevelAsync(deadline, token);
         }
-        return range;
     }
 }

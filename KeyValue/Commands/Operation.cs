@@ -91,6 +91,12 @@ public enum OperationKind : byte
     /// <see cref="Operation.RestoreVersions"/>. It needs <see cref="FeatureLevel.Ranges"/>.
     /// </summary>
     LoadUnlessEnded = 25,
+
+    /// <summary>
+    /// Adds a row at the end of a queue, under a key that holds the row's version. It needs
+    /// <see cref="FeatureLevel.Ranges"/>.
+    /// </summary>
+    Enqueue = 26,
 }
 
 /// <summary>
@@ -101,7 +107,7 @@ public enum OperationKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Operation
 {
-    internal const OperationKind LastKind = OperationKind.LoadUnlessEnded;
+    internal const OperationKind LastKind = OperationKind.Enqueue;
     internal const byte HasExpected = 1;
     internal const byte HasReplacement = 2;
 
@@ -112,6 +118,11 @@ public static partial class Operation
     /// <summary>Adds bytes at the end of a key's value; a missing key counts as empty.</summary>
     public static byte[] Append(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> suffix) =>
         KeyAndValue(OperationKind.Append, family, key, suffix);
+
+    /// <summary>Adds a row at the end of a queue. The answer is <see cref="AnswerStatus.Committed"/>.</summary>
+    /// <param name="lastKey">The queue's <see cref="QueueKeys.Last"/> key, by which the write finds its group.</param>
+    internal static byte[] Enqueue(ColumnFamily family, ReadOnlySpan<byte> lastKey, ReadOnlySpan<byte> value) =>
+        KeyAndValue(OperationKind.Enqueue, family, lastKey, value);
 
     /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public static byte[] Delete(ColumnFamily family, ReadOnlySpan<byte> key)
@@ -207,7 +218,7 @@ public static partial class Operation
     /// <summary>The <see cref="FeatureLevel"/> that a group needs for an operation.</summary>
     internal static int LevelOf(OperationKind? kind) => kind switch
     {
-        OperationKind.DeleteRange or OperationKind.LoadUnlessEnded => FeatureLevel.Ranges,
+        OperationKind.DeleteRange or OperationKind.LoadUnlessEnded or OperationKind.Enqueue => FeatureLevel.Ranges,
         >= OperationKind.Transaction => FeatureLevel.Versions,
         _ => 0,
     };

@@ -103,6 +103,7 @@ internal ref partial struct ParsedOperation
             OperationKind.Load or OperationKind.LoadUnlessEnded or OperationKind.RaiseVersions =>
                 ReadRestoring(ref reader, limits, ref operation),
             OperationKind.DeleteRange => ReadRange(ref reader, limits, ref operation),
+            OperationKind.Enqueue => ReadEnqueue(ref reader, limits, ref operation),
             OperationKind.Expire => ReadExpire(ref reader, ref operation),
             >= OperationKind.Prepare and <= OperationKind.Resolve => ReadStep(ref reader, limits, ref operation),
             _ => AnswerStatus.Malformed,
@@ -134,6 +135,12 @@ internal ref partial struct ParsedOperation
         operation.HasValue = operation.Kind != OperationKind.Delete;
         if (status != AnswerStatus.Ok || !operation.HasValue) return status;
         return ReadValue(ref reader, limits, ref operation.Value);
+    }
+
+    private static AnswerStatus ReadEnqueue(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
+    {
+        AnswerStatus status = ReadKeyAndValue(ref reader, limits, ref operation);
+        return status == AnswerStatus.Ok && !QueueKeys.IsLast(operation.Key) ? AnswerStatus.Malformed : status;
     }
 
     private static AnswerStatus ReadKey(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)

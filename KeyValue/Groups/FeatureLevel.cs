@@ -15,7 +15,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Versions of rows, deadlines, transactions.</summary>
     public const int Versions = 1;
 
-    /// <summary>Range deletes, counts, and scans without values.</summary>
+    /// <summary>Range deletes, counts, scans without values, and ordered appends.</summary>
     public const int Ranges = 2;
 
     /// <summary>The level before any entry has raised it.</summary>

@@ -111,7 +111,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             ? options.Replica.NodeLogBytes
             : EngineBudgetOf(_budget).LogBytes(options.Replica, engine.Cache.SpareBytes);
         var use = new MemoryUse(
-            data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes, engine?.Cache.Bytes ?? 0);
+            data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes, engine?.Cache.Bytes
+                ?? 0);
         return _starting.IsOver ? use : _starting.Include(use);
     }
 

@@ -23,6 +23,8 @@ public sealed partial class GroupState
                 return RaiseVersions(in operation);
             case OperationKind.DeleteRange:
                 return DeleteRange(in operation);
+            case OperationKind.Enqueue:
+                return Enqueue(in operation);
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }
@@ -76,6 +78,27 @@ public sealed partial class GroupState
         operation.Value.CopyTo(appended.AsSpan(present.Length));
         Put(operation.Family, operation.Key, appended, new RowHeader(TakeVersion()));
         return AnswerStatus.Ok;
+    }
+
+    /// <summary>
+    /// Versions rise across splits and merges, and the row is visible at once. So no row of the queue can appear later
+    /// with a lower key.
+    /// </summary>
+    private Outcome Enqueue(in ParsedOperation operation)
+    {
+        if (!Owns(operation.Key)) return AnswerStatus.WrongRange;
+        ReadOnlySpan<byte> prefix = operation.Key[..^QueueKeys.Digits];
+        byte[] key = QueueKeys.Of(prefix, (long)_lastVersion + 1);
+        // Only a split at a key that no row of the queue had can come between these two keys.
+        if (!Owns(key)) return AnswerStatus.Malformed;
+        ulong version = TakeVersion();
+        // Another kind of write may have taken the key.
+        while (Rows.TryGet(operation.Family, key, out _, out _)
+            || Transactions.Locks.Blocks(operation.Family, key, isWrite: true))
+            key = QueueKeys.Of(prefix, (long)(version = TakeVersion()));
+        Rows.Add(operation.Family, key, operation.Value, new RowHeader(version));
+        _changes?.AddPut(operation.Family, key, operation.Value, version, version);
+        return new Outcome(AnswerStatus.Committed, Version: new((long)version));
     }
 
     private Outcome CompareAndSet(in ParsedOperation operation)

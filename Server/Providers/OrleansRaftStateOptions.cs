@@ -14,9 +14,18 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     public int MaxStateBytes { get; set; } = 32 << 20;
 
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
-    public IReadOnlyList<string> Validate() => MaxStateBytes is >= 1 and <= 256 << 20
-        ? []
-        : [$"MaxStateBytes is {MaxStateBytes}; it must be 1 byte to 256 MiB."];
+    public IReadOnlyList<string> Validate()
+    {
+        var problems = new List<string>();
+        if (MaxStateBytes is < 1 or > 256 << 20)
+            problems.Add($"MaxStateBytes is {MaxStateBytes}; it must be 1 byte to 256 MiB.");
+        AddProblems(problems);
+        return problems;
+    }
+
+    private protected virtual void AddProblems(List<string> problems)
+    {
+    }
 }
 
 /// <summary>Options of one named grain storage.</summary>

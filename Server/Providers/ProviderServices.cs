@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.LeaseProviders;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
@@ -26,6 +27,8 @@ internal static class ProviderServices
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));
         builder.Services.TryAddSingleton(services => new RecordStore(services.GetStore()));
         builder.Services.TryAddSingleton<OwnDeath>();
+        builder.Services.TryAddSingleton<ILeaseProvider>(
+            services => new RaftLeaseProvider(new(services.GetStore), services.GetCluster().ServiceId));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
         return builder.Services.AddHostedService<ChunkSweeper>();
     }

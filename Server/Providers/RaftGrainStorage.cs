@@ -26,6 +26,7 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         StoredRecord? record = owned is not null
             ? await owned.Owner.LoadAsync(cancellationToken)
             : await records.ReadAsync(keys.Of(grainId, stateName), cancellationToken);
+        OutboxOf(grainId)?.Discard(grainState, grainState.State);
         grainState.State =
             record?.Value is { } bytes ? state.Deserialize<T>(bytes, options) ?? Create<T>() : Create<T>();
         grainState.ETag = record?.Version.ETag;
@@ -43,10 +44,21 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         string? expected = grainState.ETag;
         ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, options);
         var version = RecordVersion.Parse(expected);
-        RecordWrite write = Kind<T>.LastSequenceId is { } last
-            ? await Own(grainState, state).WriteAsync(bytes, version, last(grainState.State!), cancellationToken)
-            : await records.WriteAsync(keys.Of(grainId, stateName), bytes, version, cancellationToken);
+        IStagedEvents? events = null;
+        RecordWrite write;
+        if (Kind<T>.LastSequenceId is { } last)
+        {
+            write = await Own(grainState, state).WriteAsync(bytes, version, last(grainState.State!), cancellationToken);
+        }
+        else
+        {
+            byte[] key = keys.Of(grainId, stateName);
+            events = OutboxOf(grainId)?.EventsOf(grainState, grainState.State);
+            write = await records.WriteAsync(key, bytes, version, cancellationToken,
+                also: events is null ? null : await events.PrepareAsync(key, version.Number, cancellationToken));
+        }
         grainState.ETag = state.ETagAfter(write, expected);
+        events?.NoteCommitted();
         grainState.RecordExists = true;
     }
 
@@ -57,12 +69,22 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         string? expected = grainState.ETag;
-        RecordWrite write = await records.ClearAsync(
-            keys.Of(grainId, stateName), RecordVersion.Parse(expected), options.DeleteStateOnClear, cancellationToken);
+        byte[] key = keys.Of(grainId, stateName);
+        var version = RecordVersion.Parse(expected);
+        IStagedEvents? events = OutboxOf(grainId)?.EventsOf(grainState, grainState.State);
+        // With events the row stays. If the answer is lost, only the row can tell that they were stored.
+        RecordWrite write = await records.ClearAsync(key, version, options.DeleteStateOnClear && events is null,
+            cancellationToken, events is null
+                ? null
+                : await events.PrepareAsync(key, version.Number, cancellationToken));
         grainState.ETag = new StateRecord(grainId, stateName).ETagAfter(write, expected);
+        events?.NoteCommitted();
         grainState.RecordExists = false;
         grainState.State = Create<T>();
     }
+
+    private IOutbox? OutboxOf(GrainId grain) =>
+        contexts.GrainContext is { } context && context.GrainId == grain ? context.GetComponent<IOutbox>() : null;
 
     private T Create<T>() => activators.GetActivator<T>().Create();
 

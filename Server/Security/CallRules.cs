@@ -92,5 +92,5 @@ internal static class CallRules
     private static bool IsData(OperationKind? kind) => kind is OperationKind.Put or OperationKind.Append
         or OperationKind.Delete or OperationKind.CompareAndSet or OperationKind.Batch or OperationKind.OpenSession
         or OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide or OperationKind.Finish
-        or OperationKind.Forget or OperationKind.Resolve or OperationKind.DeleteRange;
+        or OperationKind.Forget or OperationKind.Resolve or OperationKind.DeleteRange or OperationKind.Enqueue;
 }

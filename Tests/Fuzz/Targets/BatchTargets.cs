@@ -51,6 +51,7 @@ internal static class FuzzBatches
         8 => Operation.Split(ApplyTarget.Descriptor with { RangeVersion = 1 + (ulong)random.Below(3) / 2 }, Key(random),
             new GroupId((uint)random.Below(4)), [new ReplicaId((ulong)random.Below(4))]),
         9 or 10 => MergeStep(random),
+        18 when random.OneIn(2) => Operation.Enqueue(Family(random), QueueKeys.Last(Key(random)), Value(random)),
         19 or 20 => Operation.DeleteRange(Family(random), new KeyRange(Bound(random), Bound(random)), random.Below(3)),
         11 or 12 or >= 15 => FuzzSteps.Any(random),
         13 => Operation.Expire((long)(random.Number() >> 1), 1 + random.Below(5)),
@@ -221,6 +222,7 @@ internal sealed class OperationTarget : FuzzTarget
             OperationKind.TakeOver => Operation.TakeOver(read.Merge),
             OperationKind.Abandon => Operation.Abandon(read.Merge),
             OperationKind.Thaw => Operation.Thaw(read.Merge),
+            OperationKind.Enqueue => Operation.Enqueue(read.Family, read.Key, read.Value),
             OperationKind.DeleteRange =>
                 Operation.DeleteRange(read.Family, new KeyRange(read.Key.ToArray(), read.End.ToArray()), (int)read.Number),
             OperationKind.Batch or OperationKind.Transaction or >= OperationKind.Prepare =>

@@ -77,6 +77,9 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
         store.BatchAsync(operations, cancellationToken);
 
+    public Task<long> EnqueueAsync(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken) => CallAsync(() => store.EnqueueAsync(prefix, value, cancellationToken));
+
     public ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken) =>
         new(new StoreLimits { MaxValueBytes = MaxValueBytes });
 

@@ -10,11 +10,11 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>One of three silos that have both kinds of grain storage, with Orleans' binary serializer.</summary>
-internal sealed record GrainStateSilo(
-    int Number, int SiloPort, int GatewayPort, int PrimaryPort, string Data, string Database)
+/// <summary>One of three silos that have our providers and Orleans' ADO.NET ones, with the binary serializer.</summary>
+internal sealed record ApplicationSilo(
+    int Number, int SiloPort, int GatewayPort, int PrimaryPort, string Data, string Database, bool HasStreams)
 {
-    public const string StepName = "grain-state-silo";
+    public const string StepName = "application-silo";
     public const string RaftStorage = "Orleans.Raft";
     public const string Ready = "ready";
     public const int Count = 3;
@@ -27,6 +27,11 @@ internal sealed record GrainStateSilo(
         ["ADO.NET, 32 connections a silo"] = "Maximum Pool Size=32",
         ["ADO.NET, 8 multiplexed connections a silo"] = "Maximum Pool Size=8;Multiplexing=true",
     };
+
+    /// <summary>The ADO.NET stream providers by name. The fastest one is measured.</summary>
+    public static IReadOnlyDictionary<string, (int Connections, int Queues)> AdoNetStreams { get; } =
+        new (int Connections, int Queues)[] { (8, 3), (24, 3), (24, 8) }
+            .ToDictionary(setting => $"ADO.NET, {setting.Queues} queues, {setting.Connections} connections a silo");
 
     /// <summary>Runs the silo until its standard input ends, which it does when the parent process dies.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -60,9 +65,35 @@ internal sealed record GrainStateSilo(
             silo.AddAdoNetGrainStorage(name, options =>
             {
                 options.Invariant = "Npgsql";
-                options.ConnectionString =
-                    $"{Database};Pooling=true;Max Auto Prepare=16;No Reset On Close=true;Enlist=false;{pool}";
+                options.ConnectionString = ConnectionWith(pool);
             });
         }
+        if (HasStreams) AddStreams(silo);
+    }
+
+    private string ConnectionWith(string pool) =>
+        $"{Database};Pooling=true;Max Auto Prepare=16;No Reset On Close=true;Enlist=false;{pool}";
+
+    /// <summary>No provider reads its queues until it is measured, so that polling does not slow the others.</summary>
+    private void AddStreams(ISiloBuilder silo)
+    {
+        silo.AddOrleansRaftGrainStorage("PubSubStore").AddOrleansRaftStreams(RaftStorage, configureOrleans: Hold);
+        foreach ((string name, (int connections, int queues)) in AdoNetStreams)
+        {
+            silo.AddAdoNetStreams(name, (SiloAdoNetStreamConfigurator streams) =>
+            {
+                streams.ConfigureAdoNet(options => options.Configure(ado =>
+                    (ado.Invariant, ado.ConnectionString) =
+                        ("Npgsql", ConnectionWith($"Maximum Pool Size={connections}"))));
+                streams.ConfigurePartitioning(queues);
+                streams.ConfigurePullingAgent(options => options.Configure(agent =>
+                    (agent.BatchContainerBatchSize, agent.GetQueueMsgsTimerPeriod) =
+                        (64, TimeSpan.FromMilliseconds(20))));
+                Hold(streams);
+            });
+        }
+
+        static void Hold(ISiloPersistentStreamConfigurator streams) => streams.ConfigureLifecycle(
+            options => options.Configure(life => life.StartupState = StreamLifecycleOptions.RunState.AgentsStopped));
     }
 }

@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>A PostgreSQL server, three silo processes and a client. All are removed when this is disposed.</summary>
+internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposable
+{
+    private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "application");
+    private readonly List<Process> _silos = [];
+    private PostgresServer? _server;
+    private IHost? _client;
+
+    public IGrainFactory Grains => _client!.Services.GetRequiredService<IGrainFactory>();
+
+    /// <summary>The processor time that the silos have used.</summary>
+    public TimeSpan SiloTime => TimeSpan.FromTicks(_silos.Sum(silo =>
+    {
+        silo.Refresh();
+        return silo.TotalProcessorTime.Ticks;
+    }));
+
+    /// <summary>Orleans' script for streams on PostgreSQL; null if the silos need no streams.</summary>
+    public string? StreamSchema { get; init; }
+
+    /// <param name="longestRun">The longest duration that will be measured.</param>
+    public async Task StartAsync(TimeSpan longestRun, CancellationToken cancellationToken)
+    {
+        string database = await StartDatabaseAsync();
+        int primary = Ports.FreePort();
+        int[] gateways = new int[ApplicationSilo.Count];
+        for (int i = 0; i < gateways.Length; i++)
+        {
+            gateways[i] = Ports.FreePort();
+            int port = i == 0 ? primary : Ports.FreePort();
+            StartSilo(
+                new ApplicationSilo(i, port, gateways[i], primary, _data.Path, database, StreamSchema is not null));
+        }
+        foreach (Process silo in _silos)
+        {
+            if (await silo.StandardOutput.ReadLineAsync(cancellationToken) != ApplicationSilo.Ready)
+                throw new BenchException("A silo did not start; its error is above.");
+        }
+        _client = new HostBuilder().UseOrleansClient(client => client.UseLocalhostClustering(gateways)
+            .Configure<ClientMessagingOptions>(options => options.ResponseTimeout += longestRun)).Build();
+        await _client.StartAsync(cancellationToken);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _client?.Dispose();
+        foreach (Process silo in _silos)
+        {
+            silo.Kill();
+            await silo.WaitForExitAsync();
+            silo.Dispose();
+        }
+        if (_server is not null) await _server.DisposeAsync();
+        _data.Dispose();
+    }
+
+    private async Task<string> StartDatabaseAsync()
+    {
+        if (!PostgresServer.IsAvailable(out string reason)) throw new BenchException(reason);
+        try
+        {
+            _server = await PostgresServer.StartInAsync(
+                _data.Path, "shared_buffers=256MB", "max_wal_size=4GB", "plan_cache_mode=force_generic_plan");
+        }
+        catch (InvalidOperationException failure)
+        {
+            throw new BenchException($"PostgreSQL does not start in {_data.Path}: {failure.Message.TrimEnd()} "
+                + "Its user must be able to enter that directory; use --data to choose another.");
+        }
+        using var schema = new StreamReader(
+            typeof(ApplicationCluster).Assembly.GetManifestResourceStream("orleans.sql")!);
+        // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,
+        // because the planner would choose them for so small a table.
+        await _server.ExecuteAsync(await schema.ReadToEndAsync(),
+            "alter table orleans_raft_grain_state set (fillfactor = 20)",
+            "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
+        if (StreamSchema is not null) await _server.ExecuteAsync(StreamSchema);
+        return _server.ConnectionString();
+    }
+
+    private void StartSilo(ApplicationSilo silo)
+    {
+        ProcessStartInfo info = ChildProcess.Self(ApplicationSilo.StepName, JsonSerializer.Serialize(silo));
+        info.RedirectStandardInput = info.RedirectStandardOutput = true;
+        // As in the Silo program: idle threads sleep instead of spinning, because the processes share the cores.
+        info.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
+        _silos.Add(Process.Start(info)!);
+    }
+}

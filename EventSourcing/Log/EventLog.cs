@@ -1,0 +1,134 @@
+using System.Runtime.CompilerServices;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.EventSourcing;
+
+/// <summary>
+/// One grain's serialized events and its snapshot, as one activation sees them. Each event is a row, so an append costs
+/// the same however long the log is. Writes must not overlap.
+/// </summary>
+/// <param name="prefix">The start of all keys of the grain.</param>
+internal sealed class EventLog(IKeyValueStore store, string prefix)
+{
+    private readonly RecordStore _records = new(store);
+    private readonly byte[] _headKey = ProviderKeys.Encode(prefix + "head");
+    private (Guid Writer, long Number) _write = (Guid.NewGuid(), 0);
+    private RecordVersion _version;
+
+    public LogHead Head { get; private set; } = LogHead.Empty;
+
+    /// <summary>The largest event. It is known after the first <see cref="RefreshAsync"/>.</summary>
+    public int MostEventBytes { get; private set; } = new StoreLimits().MaxValueBytes;
+
+    public async Task RefreshAsync()
+    {
+        MostEventBytes = (await store.GetLimitsAsync())?.MaxValueBytes ?? MostEventBytes;
+        StoredRecord? stored = await _records.ReadAsync(_headKey, CancellationToken.None);
+        (Head, _version) = (stored?.Value is { } row ? LogHead.Decode(_headKey, row) : LogHead.Empty, stored?.Version
+            ?? default);
+    }
+
+    /// <summary>Begins a new append. Until the next call of this, <see cref="AppendAsync"/> only repeats it.</summary>
+    public void BeginWrite() => _write.Number++;
+
+    /// <summary>Appends all events or none; false if another writer came first. <see cref="Head"/> is then up to date.
+    /// </summary>
+    /// <remarks>After an exception, call this again with the same events. They are never appended twice.</remarks>
+    public async Task<bool> AppendAsync(IReadOnlyList<byte[]> events)
+    {
+        for (int done = 0; done < events.Count;)
+        {
+            // Many events take several transactions. Only the last one makes them count, and each fences other writers.
+            int first = done;
+            for (long bytes = 0; done < events.Count
+                && (done == first || bytes + events[done].Length < MostEventBytes); done++)
+                bytes += events[done].Length + prefix.Length + 32;
+            LogHead head = Head;
+            if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done },
+                transaction =>
+                {
+                    for (int i = first; i < done; i++)
+                        transaction.Put(EventKey(head.Generation, head.Count + i), events[i]);
+                })) continue;
+            await RefreshAsync();
+            return Head.Writes.Contains(_write);
+        }
+        return true;
+    }
+
+    /// <summary>Reads the events from one index up to before another.</summary>
+    /// <exception cref="InvalidOperationException">Some of them were truncated, or the log was cleared.</exception>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
+        int generation, int start, int end, [EnumeratorCancellation] CancellationToken token = default)
+    {
+        if (start >= end) yield break;
+        await foreach (KeyValueEntry row in
+            store.ScanAsync(EventKey(generation, start), EventKey(generation, end), default, token))
+        {
+            if (!row.Key.Span.SequenceEqual(EventKey(generation, start))) break;
+            start++;
+            yield return row.Value;
+        }
+        if (start < end)
+            throw new InvalidOperationException($"The event {start} of '{prefix}' is no longer stored. KeepEvents has "
+                + "removed it, or the log was cleared.");
+    }
+
+    /// <summary>The last snapshot of the present generation: the state after so many events.</summary>
+    public async Task<(int Count, byte[]? State)> ReadSnapshotAsync()
+    {
+        byte[] key = SnapshotKey(Head.Generation);
+        return (await _records.ReadAsync(key, CancellationToken.None))?.Value is { } row
+            ? RowFormat.Read(key, row, static reader => (reader.ReadInt32(), reader.ReadRun()))
+            : default;
+    }
+
+    /// <summary>Stores the state after all events of <see cref="Head"/>, unless another writer has moved on.</summary>
+    /// <param name="keptEvents">How many of those events stay; null for all.</param>
+    public async Task WriteSnapshotAsync(ReadOnlyMemory<byte> state, int? keptEvents)
+    {
+        (LogHead head, RecordVersion version) = (Head, _version);
+        byte[] key = SnapshotKey(head.Generation);
+        byte[] record = RowFormat.Write(writer =>
+        {
+            writer.Write(head.Count);
+            writer.WriteRun(state.Span);
+        });
+        RecordWrite write = await _records.WriteAsync(key, record, await _records.VersionOfAsync(key, default), default,
+            also: transaction => transaction.RequireVersion(_headKey, version.Number));
+        if (write.Applied && head.Count - keptEvents is > 0 and int end)
+            await store.DeleteRangeAsync(new KeyRange(EventKey(0, 0), EventKey(head.Generation, end)));
+    }
+
+    /// <summary>
+    /// Begins a new generation, and deletes the earlier ones. The head stays, to fence earlier writers.
+    /// </summary>
+    public async Task ClearAsync(CancellationToken token)
+    {
+        while (!await WriteHeadAsync(Head with { Generation = Head.Generation + 1, Count = 0 }, also: null))
+        {
+            token.ThrowIfCancellationRequested();
+            await RefreshAsync();
+        }
+        await store.DeleteRangeAsync(new KeyRange(EventKey(0, 0), EventKey(Head.Generation, 0)), default, token);
+        var keys = new ScanOptions { KeysOnly = true };
+        await foreach (KeyValueEntry row in store.ScanAsync(SnapshotKey(0), SnapshotKey(Head.Generation), keys, token))
+        {
+            byte[] key = row.Key.ToArray();
+            await _records.ClearAsync(key, await _records.VersionOfAsync(key, token), delete: true, token);
+        }
+    }
+
+    private byte[] EventKey(int generation, int index) =>
+        ProviderKeys.Encode($"{prefix}log/{generation:x8}/{index:x8}");
+
+    private byte[] SnapshotKey(int generation) => ProviderKeys.Encode($"{prefix}snapshot/{generation:x8}");
+
+    private async Task<bool> WriteHeadAsync(LogHead head, Action<StoreTransaction>? also)
+    {
+        RecordWrite write = await _records.WriteAsync(_headKey, head.Encode(), _version, default, also: also);
+        if (write.Applied) (Head, _version) = (head, write.Version);
+        return write.Applied;
+    }
+}

@@ -1,0 +1,22 @@
+using Orleans.Configuration;
+using Orleans.EventSourcing;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.Storage;
+
+namespace Orleans.Raft.EventSourcing;
+
+/// <summary>Gives each activation of a <c>JournaledGrain</c> its log.</summary>
+internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRaftEventStoreOptions options)
+    : ILogViewAdaptorFactory
+{
+    public bool UsesStorageProvider => false;
+
+    public ILogViewAdaptor<TLogView, TLogEntry> MakeLogViewAdaptor<TLogView, TLogEntry>(
+        ILogViewAdaptorHost<TLogView, TLogEntry> hostGrain, TLogView initialState, string grainTypeName,
+        IGrainStorage? grainStorage, ILogConsistencyProtocolServices services)
+        where TLogView : class, new() where TLogEntry : class => new LogView<TLogView, TLogEntry>(
+        hostGrain, initialState, services, new EventLog(store, ProviderKeys.Describe(keys.Of(services.GrainId))),
+            options);
+}

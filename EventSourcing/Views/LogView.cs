@@ -1,0 +1,196 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.EventSourcing;
+using Orleans.EventSourcing.Common;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.EventSourcing;
+
+/// <summary>An event that a grain has raised, and its stored form.</summary>
+internal sealed class RaisedEvent<TEvent>(byte[] bytes) : SubmissionEntry<TEvent>
+{
+    public byte[] Bytes => bytes;
+}
+
+/// <summary>Tells <c>OnConnectionIssue</c> that the log could not be read or written.</summary>
+[GenerateSerializer]
+internal sealed class EventStoreIssue : PrimaryOperationFailed
+{
+    public override string ToString() => $"The event store failed, and is tried again: {Exception.Message}";
+}
+
+/// <summary>
+/// A grain's confirmed state: the last snapshot, and the events since. Orleans calls one read or write at a time, and
+/// expects them to try until they succeed.
+/// </summary>
+internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent> host, TState initial,
+    ILogConsistencyProtocolServices services, EventLog log, OrleansRaftEventStoreOptions options)
+    : PrimaryBasedLogViewAdaptor<TState, TEvent, RaisedEvent<TEvent>>(host, initial, services), ILogViewUpdate<TEvent>
+    where TState : class, new() where TEvent : class
+{
+    // Events that were checked together and are submitted next, in this order.
+    private readonly Queue<RaisedEvent<TEvent>> _checked = new();
+    private TState _state = null!;
+    private int _generation;
+    private int _count;
+    private int _snapshotCount;
+
+    // Orleans' own methods submit events one by one, so a bad one would leave those before it raised.
+    void ILogViewUpdate<TEvent>.SubmitRange(IEnumerable<TEvent> entries) => SubmitRange(CheckAll(entries));
+
+    Task<bool> ILogViewUpdate<TEvent>.TryAppendRange(IEnumerable<TEvent> entries) => TryAppendRange(CheckAll(entries));
+
+    public override async Task<IReadOnlyList<TEvent>> RetrieveLogSegment(int fromVersion, int length) =>
+        // Despite its name, JournaledGrain passes the end of the range as the second argument.
+        await log.ReadAsync(_generation, fromVersion, length).Select(Deserialize).ToListAsync();
+
+    protected override void InitializeConfirmedView(TState initialstate) =>
+        (_state, _generation, _count, _snapshotCount) = (initialstate, log.Head.Generation, 0, 0);
+
+    protected override TState LastConfirmedView() => _state;
+
+    protected override int GetConfirmedVersion() => _count;
+
+    protected override RaisedEvent<TEvent> MakeSubmissionEntry(TEvent entry) =>
+        _checked.TryPeek(out RaisedEvent<TEvent>? next) && ReferenceEquals(next.Entry, entry)
+            ? _checked.Dequeue()
+            : Check(entry);
+
+    protected override Task ReadAsync() => RetryAsync(async () =>
+    {
+        await log.RefreshAsync();
+        await CatchUpAsync();
+        return true;
+    });
+
+    protected override async Task<int> WriteAsync()
+    {
+        // A clear that failed may have moved the head.
+        if ((log.Head.Generation, log.Head.Count) != (_generation, _count))
+        {
+            await ReadAsync();
+            return 0;
+        }
+        RaisedEvent<TEvent>[] raised = GetCurrentBatchOfUpdates();
+        byte[][] events = Array.ConvertAll(raised, entry => entry.Bytes);
+        log.BeginWrite();
+        bool isWritten = await RetryAsync(() => log.AppendAsync(events));
+        if (isWritten)
+        {
+            Array.ForEach(raised, entry => Apply(entry.Entry!));
+            _count += raised.Length;
+        }
+        if ((log.Head.Generation, log.Head.Count) != (_generation, _count)) await ReadAsync();
+        if (isWritten && options.SnapshotEvery > 0 && _count - _snapshotCount >= options.SnapshotEvery)
+            await SnapshotAsync();
+        return isWritten ? raised.Length : 0;
+    }
+
+    protected override Task ClearPrimaryLogAsync(CancellationToken cancellationToken) =>
+        log.ClearAsync(cancellationToken);
+
+    private RaisedEvent<TEvent> Check(TEvent entry)
+    {
+        byte[] bytes = options.GrainStorageSerializer.Serialize(entry).ToArray();
+        return bytes.Length <= log.MostEventBytes
+            ? new RaisedEvent<TEvent>(bytes) { Entry = entry }
+            : throw new ArgumentException($"An event of {Services.GrainId} has {bytes.Length} bytes; at most "
+                + $"{log.MostEventBytes} are allowed. No event of this call was raised.");
+    }
+
+    private TEvent[] CheckAll(IEnumerable<TEvent> entries)
+    {
+        RaisedEvent<TEvent>[] all = [.. entries.Select(Check)];
+        Array.ForEach(all, _checked.Enqueue);
+        return Array.ConvertAll(all, raised => raised.Entry!);
+    }
+
+    private TEvent Deserialize(ReadOnlyMemory<byte> bytes) =>
+        options.GrainStorageSerializer.Deserialize<TEvent>(new BinaryData(bytes))!;
+
+    private void Apply(TEvent entry)
+    {
+        try
+        {
+            Host.UpdateView(_state, entry);
+        }
+#pragma warning disable CA1031 // As with Orleans' providers: the event is stored, so the grain goes on.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            Services.CaughtUserCodeException(nameof(Host.UpdateView), nameof(Apply), failure);
+        }
+    }
+
+    /// <summary>Brings the state up to the head.</summary>
+    private async Task CatchUpAsync()
+    {
+        LogHead head = log.Head;
+        if (head.Generation != _generation) InitializeConfirmedView(InitialState);
+        if (head.Count == _count) return;
+        if (_count == 0 || options.KeepEvents is not null || head.Count - _count > options.SnapshotEvery)
+            await LoadSnapshotAsync(head);
+        await foreach (ReadOnlyMemory<byte> bytes in log.ReadAsync(_generation, _count, head.Count))
+        {
+            Apply(Deserialize(bytes));
+            _count++;
+        }
+    }
+
+    private async Task LoadSnapshotAsync(LogHead head)
+    {
+        if (await log.ReadSnapshotAsync() is not (int count, { } bytes) || count <= _count || count > head.Count)
+            return;
+        try
+        {
+            _state = options.GrainStorageSerializer.Deserialize<TState>(new BinaryData(bytes))!;
+            _count = _snapshotCount = count;
+        }
+#pragma warning disable CA1031 // A serializer may throw anything. The events give the same state, if they are kept.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            Services.Log(LogLevel.Warning, "The snapshot cannot be read, so all events are applied: {0}",
+                failure.Message);
+        }
+    }
+
+    /// <summary>A snapshot that fails costs only time, and the next one is tried after as many events again.</summary>
+    private async Task SnapshotAsync()
+    {
+        _snapshotCount = _count;
+        try
+        {
+            ReadOnlyMemory<byte> state = options.GrainStorageSerializer.Serialize(_state).ToMemory();
+            if (state.Length > options.MaxStateBytes)
+                throw new KeyValueArgumentException("ValueTooLarge",
+                    $"The state has {state.Length} bytes, above MaxStateBytes.");
+            await log.WriteSnapshotAsync(state, options.KeepEvents);
+        }
+#pragma warning disable CA1031 // The events are stored, and Orleans would write them again if this threw.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            Services.Log(LogLevel.Warning, "No snapshot was stored: {0}", failure.Message);
+        }
+    }
+
+    private async Task<bool> RetryAsync(Func<Task<bool>> attempt)
+    {
+        while (true)
+        {
+            try
+            {
+                bool result = await attempt();
+                LastPrimaryIssue.Resolve(Host, Services);
+                return result;
+            }
+            catch (Exception failure) when (Host is not IGrainBase { GrainContext.Deactivated.IsCompleted: true })
+            {
+                Services.CaughtException("the event store", failure);
+                LastPrimaryIssue.Record(new EventStoreIssue { Exception = failure }, Host, Services);
+                await LastPrimaryIssue.DelayBeforeRetry();
+            }
+        }
+    }
+}

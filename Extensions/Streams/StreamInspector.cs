@@ -1,0 +1,120 @@
+using System.Runtime.CompilerServices;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>The state of one queue of a stream provider, as of its reader's last checkpoint.</summary>
+/// <param name="Silo">The silo that read the queue last; empty if none has.</param>
+/// <param name="Lag">The age of the oldest event that some subscriber may not have; zero if there is none.</param>
+/// <param name="RowsBehind">The rows from that event on. Each call of a producer adds one row.</param>
+/// <param name="WaitingStreams">The streams with events that were read and are not delivered.</param>
+/// <param name="Losses">How often the size limit has removed undelivered events of a stream.</param>
+public sealed record StreamQueueStatus(string Service, string Provider, int Queue, string Silo, TimeSpan Lag,
+    long RowsBehind, int WaitingStreams, long RetainedBytes, long DeadLetters, long Losses);
+
+/// <summary>An event that a subscriber kept refusing.</summary>
+/// <param name="Id">Unique within the provider.</param>
+/// <param name="Reason">The subscriber's last exception.</param>
+public sealed record DeadLetter(string Service, string Provider, int Queue, string Id, string Stream, string Subscriber,
+    DateTimeOffset Time, string Reason);
+
+/// <summary>Shows the queues of all stream providers in a store, and handles their dead letters.</summary>
+public sealed class StreamInspector(IKeyValueStore store)
+{
+    /// <summary>Lists every queue of every provider.</summary>
+    public async IAsyncEnumerable<StreamQueueStatus> GetQueuesAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await foreach (StreamLayout layout in LayoutsAsync(cancellationToken))
+        {
+            IEnumerable<Task<StreamQueueStatus>> queues =
+                Enumerable.Range(0, layout.Queues).Select(queue => DescribeAsync(layout, queue, cancellationToken));
+            foreach (StreamQueueStatus status in await Task.WhenAll(queues)) yield return status;
+        }
+    }
+
+    /// <summary>Lists the dead letters of each queue, oldest event first.</summary>
+    /// <param name="provider">Null for all providers.</param>
+    public async IAsyncEnumerable<DeadLetter> GetDeadLettersAsync(
+        string? provider = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await foreach (StreamLayout layout in LayoutsAsync(cancellationToken))
+        {
+            for (int queue = 0; queue < layout.Queues && (provider ?? layout.Provider) == layout.Provider; queue++)
+            {
+                string prefix = layout.Keys.Queue(queue).DeadLetters;
+                await foreach (
+                    KeyValueEntry row in store.ScanAsync(KeyRange.Prefix(prefix), default, cancellationToken))
+                {
+                    var letter = DeadLetterRow.Decode(row.Key, row.Value);
+                    yield return new DeadLetter(layout.Service, layout.Provider, queue,
+                        ProviderKeys.Describe(row.Key[prefix.Length..]), letter.Stream, letter.Subscriber, letter.Time,
+                        letter.Reason);
+                }
+            }
+        }
+    }
+
+    /// <summary>Sends a dead letter again, to its subscriber alone and after the stream's later events.</summary>
+    /// <returns>False if the dead letter no longer exists.</returns>
+    public Task<bool> ResendAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
+        RemoveAsync(letter, resends: true, cancellationToken);
+
+    /// <summary>Deletes a dead letter; false if it no longer exists.</summary>
+    public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
+        RemoveAsync(letter, resends: false, cancellationToken);
+
+    /// <summary>When the first row from a sequence number on was published; null if there is no such row.</summary>
+    internal static async Task<DateTimeOffset?> FindTimeAsync(StoreQueue queue, long first, CancellationToken token)
+    {
+        await foreach (QueueItem item in queue.ReadAsync(Math.Max(first, 1) - 1, limit: 8, token))
+        {
+            try
+            {
+                if (!item.Value.IsEmpty) return EventRow.Decode(queue.KeyOf(item.Sequence), item.Value).Published;
+            }
+            catch (InvalidDataException)
+            {
+                // The reader reports such a row as a dead letter. The next one has a time.
+            }
+        }
+        return null;
+    }
+
+    private Task<bool> RemoveAsync(DeadLetter letter, bool resends, CancellationToken token)
+    {
+        ArgumentNullException.ThrowIfNull(letter);
+        QueueRowKeys keys = new StreamKeys(letter.Service, letter.Provider).Queue(letter.Queue);
+        byte[] key = ProviderKeys.Encode(keys.DeadLetters + letter.Id);
+        return store.TransactAsync(async transaction =>
+        {
+            if (await transaction.ReadAsync(key, ColumnFamily.Default, token) is not { } row) return false;
+            transaction.Delete(key);
+            if (resends)
+                transaction.Put(ProviderKeys.Encode($"{keys.Outbox}resent/{row.Version:x16}-{letter.Id}"),
+                    DeadLetterRow.Decode(key, row.Value).Row);
+            return true;
+        }, token);
+    }
+
+    private IAsyncEnumerable<StreamLayout> LayoutsAsync(CancellationToken token) => store
+        .ScanAsync(KeyRange.Prefix(StreamKeys.LayoutPrefix), default, token)
+        .Select(row => StreamLayout.Decode(row.Key, row.Value));
+
+    private async Task<StreamQueueStatus> DescribeAsync(StreamLayout layout, int number, CancellationToken token)
+    {
+        QueueRowKeys keys = layout.Keys.Queue(number);
+        var queue = new StoreQueue(store, keys.Events);
+        ReaderRecord record = (await new RecordStore(store).ReadAsync(keys.Reader, token))?.Value is { } bytes
+            ? ReaderRecord.Decode(keys.Reader, bytes)
+            : ReaderRecord.Empty;
+        long first = Math.Max(record.FirstUndelivered, 1);
+        TimeSpan lag = DateTimeOffset.UtcNow - await FindTimeAsync(queue, first, token) ?? TimeSpan.Zero;
+        long behind = await queue.CountAsync(first - 1, token)
+            + await store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
+        return new StreamQueueStatus(layout.Service, layout.Provider, number, record.Silo,
+            lag > TimeSpan.Zero ? lag : TimeSpan.Zero, behind, record.Waiting.Length,
+            record.Indexed.Bytes - record.Removed.Bytes,
+            await store.CountAsync(KeyRange.Prefix(keys.DeadLetters), default, token), record.Losses);
+    }
+}

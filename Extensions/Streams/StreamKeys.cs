@@ -1,0 +1,40 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>The keys of one stream provider.</summary>
+internal sealed class StreamKeys(string service, string provider)
+{
+    /// <summary>Each provider has one row here, its <see cref="StreamLayout"/>.</summary>
+    public const string LayoutPrefix = ProviderKeys.Root + "stream-providers/";
+
+    private readonly string _prefix = ProviderKeys.Prefix("streams", service, provider);
+
+    public byte[] Layout =>
+        ProviderKeys.Encode($"{LayoutPrefix}{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}");
+
+    public QueueRowKeys Queue(int number) => new($"{_prefix}{number:d3}/");
+}
+
+/// <summary>The keys of one queue of a stream provider.</summary>
+internal sealed class QueueRowKeys(string prefix)
+{
+    /// <summary>The prefix of the <see cref="StoreQueue"/> that holds the <see cref="EventRow"/>s.</summary>
+    public string Events => prefix + "events/";
+
+    /// <summary>Holds event rows that were committed with a grain's state, until the reader moves them.</summary>
+    public string Outbox => prefix + "outbox/";
+
+    public string DeadLetters => prefix + "dead/";
+
+    public KeyRange Segments => KeyRange.Prefix(prefix + "segments/");
+
+    /// <summary>The key of the <see cref="ReaderRecord"/>.</summary>
+    public byte[] Reader { get; } = ProviderKeys.Encode(prefix + "reader");
+
+    /// <summary>Two readers may write a segment with the same end, so each has keys of its own.</summary>
+    public byte[] Segment(long last, Guid reader) => ProviderKeys.Encode($"{prefix}segments/{last:x16}/{reader:N}");
+
+    /// <param name="last">The last sequence number that the index row lists.</param>
+    public byte[] Index(Guid stream, long last) => ProviderKeys.Encode($"{prefix}index/{stream:N}/{last:x16}");
+}

@@ -1,0 +1,61 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Hosting;
+using Orleans.Journaling;
+using Orleans.Providers;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Journaling;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+
+[assembly: RegisterProvider(
+    ProviderSection.Type, "Journaling", "Silo", typeof(OrleansRaftJournalingExtensions.ConfiguredJournaling))]
+
+namespace Orleans.Hosting;
+
+/// <summary>Keeps Orleans' journals and durable jobs in the silos' replicated store.</summary>
+public static class OrleansRaftJournalingExtensions
+{
+    private const string DefaultName = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+
+    /// <summary>
+    /// Adds journal storage, for <c>DurableGrain</c> and its values, lists, dictionaries and queues. A write returns
+    /// when a majority of replicas has it on disk.
+    /// </summary>
+    /// <param name="name">Grains use the default. Like the service id, the name is part of every key.</param>
+    public static ISiloBuilder AddOrleansRaftJournalStorage(this ISiloBuilder builder, string name = DefaultName)
+    {
+        ProviderServices.RequireStore(builder);
+        return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
+            new JournalKeys(services.GetCluster().ServiceId, name),
+            services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey));
+    }
+
+    /// <summary>
+    /// Turns durable jobs on, and keeps them in journal storage of the given name, which this adds. A job runs at least
+    /// once, even if its silo dies or the cluster is down when it is due.
+    /// </summary>
+    public static ISiloBuilder UseOrleansRaftDurableJobs(
+        this ISiloBuilder builder, Action<DurableJobsOptions>? configure = null, string name = DefaultName) =>
+        builder.AddOrleansRaftJournalStorage(name).UseJournaledDurableJobs(options =>
+        {
+            options.ActiveProviderName = name;
+            // By default Orleans abandons jobs for good once four silos have died while they held them.
+            options.MaxAdoptedCount = int.MaxValue;
+            configure?.Invoke(options);
+        });
+
+    /// <summary>Orleans calls this for each section <c>Orleans:Journaling:NAME</c>.</summary>
+    internal sealed class ConfiguredJournaling : IProviderBuilder<ISiloBuilder>
+    {
+        private const string JobsKey = "DurableJobs";
+
+        public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+        {
+            configurationSection.RefuseKeysExcept(JobsKey);
+            if (configurationSection.GetValue<bool>(JobsKey)) builder.UseOrleansRaftDurableJobs(name: name!);
+            else builder.AddOrleansRaftJournalStorage(name!);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using Orleans.Journaling;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Journaling;
+
+/// <summary>Reads and changes one journal's row in the catalog.</summary>
+internal sealed class CatalogEntry(IKeyValueStore store, byte[] key, JournalId id)
+{
+    private readonly RecordStore _records = new(store);
+
+    public byte[] Key => key;
+
+    public async Task<bool> CreateAsync(IReadOnlyDictionary<string, string>? properties, CancellationToken token) =>
+        (await _records.WriteAsync(key, new CatalogRow(id.Value, "", CatalogRow.Check(properties)).Encode(), default,
+            token))
+        .Applied;
+
+    public async Task<(CatalogRow? Row, IJournalMetadata? Metadata, long Version)> ReadAsync(CancellationToken token)
+    {
+        if (await store.ReadAsync(key, default, token) is not { } stored) return default;
+        (CatalogRow row, IJournalMetadata metadata) = CatalogRow.Decode(key, stored.Value);
+        return (row, metadata, stored.Version);
+    }
+
+    /// <returns>Null if the journal is missing or has another ETag.</returns>
+    public async Task<IJournalMetadata?> UpdateAsync(
+        IReadOnlyDictionary<string, string>? set, IEnumerable<string>? remove, string? expectedETag,
+            CancellationToken token)
+    {
+        Dictionary<string, string> added = CatalogRow.Check(set);
+        Dictionary<string, string> removed = CatalogRow.Check(remove?.Distinct().ToDictionary(name => name, _ => ""));
+        if (removed.Keys.FirstOrDefault(added.ContainsKey) is { } both)
+            throw new ArgumentException($"The property '{both}' cannot be both set and removed.", nameof(remove));
+        while (await ReadAsync(token) is ({ } row, { } metadata, long version)
+            && (expectedETag ?? metadata.ETag) == metadata.ETag)
+        {
+            bool changes = removed.Keys.Count(row.Properties.Remove) > 0
+                || added.Any(property => row.Properties.GetValueOrDefault(property.Key) != property.Value);
+            if (!changes) return metadata;
+            foreach ((string name, string value) in added) row.Properties[name] = value;
+            long stamp = Random.Shared.NextInt64();
+            if ((await _records.WriteAsync(key, row.Encode(), new(version, HasChunks: false), token, stamp)).Applied)
+                return row.Describe(stamp);
+        }
+        return null;
+    }
+
+    /// <summary>Returns a function that makes a transaction create the row, or set its format, if that is needed.
+    /// </summary>
+    public async Task<Action<StoreTransaction>> NameFormatAsync(string formatKey, CancellationToken token)
+    {
+        (CatalogRow? row, _, long version) = await ReadAsync(token);
+        byte[]? changed = row?.FormatKey == formatKey
+            ? null
+            : RecordHead.Inline(new CatalogRow(id.Value, formatKey, row?.Properties ?? []).Encode());
+        return transaction =>
+        {
+            if (changed is not null) transaction.RequireVersion(key, version).Put(key, changed);
+        };
+    }
+}

@@ -1,0 +1,31 @@
+using System.Runtime.CompilerServices;
+using Orleans.Journaling;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Journaling;
+
+/// <summary>All journals of one provider.</summary>
+/// <param name="formatKey">The format that this silo writes.</param>
+internal sealed class RaftJournals(IKeyValueStore store, JournalKeys keys, string formatKey)
+    : IJournalStorageProvider, IJournalStorageCatalog
+{
+    public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
+        ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
+        : new RaftJournal(store, keys, journalId, formatKey);
+
+    public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
+        JournalCatalogListOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken =
+            default)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        KeyRange range = keys.Entries(options);
+        bool hasMetadata = options?.IncludeMetadata ?? false;
+        if (!range.Contains(range.Start.Span)) yield break;
+        await foreach (KeyValueEntry entry in store.ScanAsync(range, default, cancellationToken))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            (CatalogRow row, IJournalMetadata metadata) = CatalogRow.Decode(entry.Key, entry.Value);
+            yield return new JournalCatalogEntry(new JournalId(row.Id), hasMetadata ? metadata : null);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>The ordered append.</content>
+public sealed partial class KvClient
+{
+    /// <inheritdoc/>
+    public async Task<long> EnqueueAsync(
+        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+    {
+        TimeSpan deadline = NextDeadline();
+        byte[] last = QueueKeys.Last(prefix.Span);
+        byte[] operation = Operation.Enqueue(ColumnFamily.Default, last, value.Span);
+        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        ArgumentChecks.CheckKey(last, ColumnFamily.Default, routes.Limits);
+        ArgumentChecks.CheckValue(value, routes.Limits);
+        if (routes.Ranges.Level < FeatureLevel.Ranges)
+            await RequireRangesAsync("An ordered append", deadline, cancellationToken);
+        OperationAnswer answer = await Write(_routes!, deadline, last, operation, expected: null, cancellationToken);
+        if (answer.Status == AnswerStatus.Malformed)
+            throw new KeyValueArgumentException("BadArgument", "A group begins at a key between the queue's next row "
+                + "and its end; nothing was appended. Merge that group with the one before it, or use a longer "
+                + "prefix.");
+        Require(answer, AnswerStatus.Committed);
+        return answer.Version.Version;
+    }
+}

@@ -1,0 +1,80 @@
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Shell;
+
+internal sealed class StreamsCommand : ShellCommand
+{
+    public override string Name => "streams";
+
+    public override string Usage => "streams [dead [PROVIDER]|resend PROVIDER ID|discard PROVIDER ID]";
+
+    public override string Summary => "Shows the lag of each stream queue; lists, sends again or deletes dead letters.";
+
+    public override string Details => """
+        queue service= provider= number= silo= lag_seconds= behind= waiting_streams= bytes= dead_letters= losses=
+        dead provider= id= time= stream= subscriber= reason=
+        The ID all stands for every dead letter of the provider.
+        """;
+
+    public override (int Min, int Max) ArgumentCount => (0, 3);
+
+    public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
+        CancellationToken cancellationToken)
+    {
+        var streams = new StreamInspector(context.Store);
+        if (arguments.Count == 0) return ListQueuesAsync(streams, context.Output, cancellationToken);
+        string? provider = arguments.Count > 1 ? arguments[1].ToText("the provider") : null;
+        if (arguments[0].Equals("dead"u8) && arguments.Count < 3)
+            return ListDeadLettersAsync(streams, provider, context.Output, cancellationToken);
+        bool resends = arguments[0].Equals("resend"u8);
+        return arguments.Count == 3 && (resends || arguments[0].Equals("discard"u8))
+            ? RemoveAsync(streams, provider!, arguments[2], resends, context.Output, cancellationToken)
+            : throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: {Usage}");
+    }
+
+    private static async Task ListQueuesAsync(StreamInspector streams, ShellOutput output, CancellationToken token)
+    {
+        int count = 0;
+        await foreach (StreamQueueStatus queue in streams.GetQueuesAsync(token))
+        {
+            count++;
+            output.Line($"queue service={Fields.Of(queue.Service)} provider={Fields.Of(queue.Provider)} "
+                + $"number={queue.Queue} silo={Fields.Of(queue.Silo)} lag_seconds={queue.Lag.TotalSeconds:0.0} "
+                + $"behind={queue.RowsBehind} waiting_streams={queue.WaitingStreams} bytes={queue.RetainedBytes} "
+                + $"dead_letters={queue.DeadLetters} losses={queue.Losses}");
+        }
+        output.Line($"({count} queues)");
+    }
+
+    private static async Task ListDeadLettersAsync(
+        StreamInspector streams, string? provider, ShellOutput output, CancellationToken token)
+    {
+        long count = 0;
+        await foreach (DeadLetter letter in streams.GetDeadLettersAsync(provider, token))
+        {
+            count++;
+            output.Line($"dead provider={Fields.Of(letter.Provider)} id={Fields.Of(letter.Id)} "
+                + $"time={letter.Time.UtcDateTime:s}Z stream={Fields.Of(letter.Stream)} "
+                + $"subscriber={Fields.Of(letter.Subscriber)} reason={Fields.Of(letter.Reason)}");
+            await output.FlushIfFullAsync();
+        }
+        output.Line($"({count} dead letters)");
+    }
+
+    private static async Task RemoveAsync(
+        StreamInspector streams, string provider, Word word, bool resends, ShellOutput output, CancellationToken token)
+    {
+        string id = word.ToText("the id");
+        long count = 0;
+        // A letter that is sent again may come back while this runs, so the list is read first.
+        foreach (DeadLetter letter in await streams.GetDeadLettersAsync(provider, token)
+            .Where(letter => id == "all" || letter.Id == id).ToListAsync(token))
+        {
+            if (await (resends ? streams.ResendAsync(letter, token) : streams.DiscardAsync(letter, token))) count++;
+        }
+        if (count == 0 && id != "all")
+            throw new ShellException("BadArgument",
+                $"there is no dead letter {word.Quoted}; list them with streams dead");
+        output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
+    }
+}

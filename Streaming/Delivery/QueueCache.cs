@@ -1,0 +1,248 @@
+using Orleans.Providers.Streams.Common;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Serialization;
+using Orleans.Streams;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>
+/// The open streams of one queue. Orleans' agent gets its cursors here, and learns when to move them.
+/// </summary>
+#pragma warning disable CA1001 // The semaphore holds no handle, and loads may outlast the reader.
+internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueCache
+#pragma warning restore CA1001
+{
+    private const int LeastPageRows = 16;
+
+    private readonly Dictionary<StreamName, OpenStream> _streams = [];
+
+    // Invariant: a stream that is not in this set has nothing undelivered, and no cached rows.
+    private readonly HashSet<OpenStream> _busy = [];
+    private readonly HashSet<OpenStream> _untold = [];
+    private readonly Signal _news = new();
+    private readonly SemaphoreSlim _loads = new(4);
+    private OpenStream[] _told = [];
+
+    public QueueContext Queue => queue;
+
+    public QueueIndex Index => index;
+
+    public Serializer Serializer => queue.Publisher.Serializer;
+
+    public required bool HasFilter { get; init; }
+
+    /// <summary>How long a client may be missing before its subscriptions end.</summary>
+    public required TimeSpan ClientPatience { get; init; }
+
+    /// <summary>Cancelled when a reader that stops no longer waits for its subscribers' answers.</summary>
+    public required CancellationToken CallsEnded { get; init; }
+
+    public bool IsIdle => _busy.Count == 0;
+
+    public StreamToken TokenBefore(OpenStream stream, EventPosition next) =>
+        StreamToken.Before(queue.Publisher.Provider, stream.Name, next);
+
+    /// <summary>Adds the row that the index gets next.</summary>
+    public void Add(QueuedRow row)
+    {
+        OpenStream stream = Open(row.Content.Stream);
+        stream.Add(row);
+        Wake(stream);
+    }
+
+    /// <summary>Goes on from the record of another reader, which the index has adopted.</summary>
+    public void Adopt(ReaderRecord record)
+    {
+        foreach (WaitingStream waiting in record.Waiting) Open(waiting.Stream).Adopt(waiting);
+        foreach (OpenStream stream in _streams.Values)
+        {
+            stream.Restart(index.Read.Sequence + 1);
+            _busy.Add(stream);
+            Wake(stream);
+        }
+    }
+
+    /// <summary>Waits until some streams have work for the agent.</summary>
+    public async Task<IList<IBatchContainer>> WaitForNoticesAsync()
+    {
+        foreach (OpenStream stream in _told) stream.NoteClaimed();
+        _told = [];
+        while (_untold.Count == 0) await _news.WaitAsync(Timeout.InfiniteTimeSpan, queue.Stopping);
+        queue.Stopping.ThrowIfCancellationRequested();
+        _told = [.. _untold];
+        _untold.Clear();
+        return Array.ConvertAll(_told, IBatchContainer (stream) =>
+            new Notice(stream.Id, stream.Tell(queue.Publisher.Provider, index.Read.Sequence + 1)));
+    }
+
+    /// <summary>
+    /// Frees what is delivered, and returns the streams that still wait. Rows that exceed the cache go too, so all rows
+    /// must be in the stored index.
+    /// </summary>
+    public WaitingStream[] Sweep()
+    {
+        List<WaitingStream> waiting = [];
+        foreach (OpenStream stream in _busy.ToArray())
+        {
+            EventPosition? first = stream.FirstUndelivered;
+            stream.Forget(before: first?.Sequence ?? long.MaxValue);
+            if (first is { } from)
+            {
+                waiting.Add(stream.Describe(from));
+                // The agent leaves a cursor alone after a failure, until it is told of the stream again.
+                Wake(stream);
+                continue;
+            }
+            stream.ForgetStored();
+            _busy.Remove(stream);
+            if (stream.Cursors.Count == 0) _streams.Remove(stream.Name);
+        }
+        long excess = _busy.Sum(stream => stream.CachedBytes) - queue.Options.CacheBytes;
+        foreach (OpenStream stream in excess > 0 ? _busy.OrderByDescending(stream => stream.CachedBytes).ToArray() : [])
+        {
+            if (excess <= 0) break;
+            excess -= stream.CachedBytes;
+            stream.Forget(before: long.MaxValue);
+        }
+        return [.. waiting];
+    }
+
+    /// <summary>Tells the subscribers that lose events with the given segments, and returns how many streams do.
+    /// </summary>
+    public int NoteRemoved(IEnumerable<Segment> segments)
+    {
+        Dictionary<Guid, long> lastRemoved = [];
+        foreach ((Guid hash, long last) in segments.SelectMany(segment => segment.Streams))
+            lastRemoved[hash] = Math.Max(last, lastRemoved.GetValueOrDefault(hash));
+        int losses = 0;
+        foreach (OpenStream stream in _busy)
+        {
+            if (!lastRemoved.TryGetValue(stream.Name.Hash, out long last)
+                || !(Math.Max(stream.FirstUndelivered?.Sequence ?? long.MaxValue, index.Removed.Sequence + 1) <= last))
+                continue;
+            losses++;
+            StreamLog.Lost(queue.Logger, queue.Name, stream.Name);
+            StreamMetrics.CountLoss(queue);
+            foreach (SubscriberCursor cursor in stream.Cursors.Where(cursor => cursor.Next.Sequence <= last))
+                cursor.Fail(
+                    new DataNotAvailableException($"Events of {stream.Name} were removed before this subscriber "
+                    + "got them, because the streams exceeded MaxRetainedBytes. It goes on with the oldest one that "
+                    + "is kept."));
+            Wake(stream);
+        }
+        return losses;
+    }
+
+    /// <summary>
+    /// Reads rows from the store; null if that fails. The next sweep then makes the cursor try again.
+    /// </summary>
+    public async Task<HistoryPage?> LoadAsync(OpenStream stream, long first, int mostRows)
+    {
+        await _loads.WaitAsync(queue.Stopping);
+        try
+        {
+            HistoryPage page = await index.ReadAsync(stream.Name, first, Math.Max(mostRows, LeastPageRows));
+            Wake(stream);
+            return page;
+        }
+        catch (Exception failure) when (failure is KeyValueException or InvalidDataException)
+        {
+            StreamLog.Paused(queue.Logger, $"A subscriber of {stream.Name}", failure.Message, null);
+            return null;
+        }
+        finally
+        {
+            _loads.Release();
+        }
+    }
+
+    /// <remarks>An agent that stops disposes all cursors, and the last checkpoint still needs their
+    /// positions.</remarks>
+    public void Remove(SubscriberCursor cursor)
+    {
+        if (!queue.Stopping.IsCancellationRequested && cursor.Stream.Cursors.Remove(cursor)) NoteBusy(cursor.Stream);
+    }
+
+    public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token)
+    {
+        OpenStream stream = Open(streamId.ToName());
+        SubscriberCursor cursor = Create(stream, token);
+        stream.Cursors.Add(cursor);
+        return cursor;
+    }
+
+    public QueueCacheCursorResult<IQueueCacheCursor> TryGetCacheCursorAtPosition(
+        StreamId streamId, StreamSubscriptionStartPosition startPosition) =>
+        QueueCacheCursorResult<IQueueCacheCursor>.FromCursor(GetCacheCursor(streamId,
+            startPosition == StreamSubscriptionStartPosition.Latest
+                ? null
+                : StreamToken.Before(queue.Publisher.Provider, streamId.ToName(), default)));
+
+    public void AddToCache(IList<IBatchContainer> messages)
+    {
+    }
+
+    public bool TryPurgeFromCache(out IList<IBatchContainer> purgedItems)
+    {
+        purgedItems = [];
+        return false;
+    }
+
+    public bool IsUnderPressure() => false;
+
+    public int GetMaxAddCount() => int.MaxValue;
+
+    private SubscriberCursor Create(OpenStream stream, StreamSequenceToken? token)
+    {
+        if (stream.AfterError is { } next)
+        {
+            stream.AfterError = null;
+            var successor = new SubscriberCursor(this, stream, next);
+            if (token is not null) successor.OfferFirst(token, next);
+            return successor;
+        }
+        EventPosition now = stream.Unclaimed ?? new EventPosition(index.Read.Sequence + 1);
+        if (token is null) return new SubscriberCursor(this, stream, now) { HasDefaultStart = true, MustAsk = true };
+        if (ReferenceEquals(token, stream.Notice))
+            return new(this, stream, stream.Notice.Next) { HasDefaultStart = true, MustAsk = stream.AsksNewCursors };
+        // The agent starts a subscriber that asks for the latest events with the offer that it has just turned down.
+        if (stream.Cursors.Find(cursor => cursor.HasOpenOffer(token)) is { } old) return new(this, stream, old.Next);
+
+        // Applications name the beginning of a stream of any provider with such a token.
+        bool isBeginning = token is EventSequenceToken or EventSequenceTokenV2 && token.SequenceNumber == 0;
+        StreamToken? own = token is StreamToken given && given.Provider == queue.Publisher.Provider
+            && given.Stream == stream.Name ? given : null;
+        if (own is { IsProgress: true }) return new SubscriberCursor(this, stream, own.Next);
+
+        var cursor = new SubscriberCursor(this, stream, isBeginning ? default : own?.Position ?? stream.FirstUndelivered
+            ?? now);
+        cursor.OfferFirst(token, own?.Next ?? cursor.Next);
+        if (own is null && !isBeginning)
+            cursor.Fail(new ArgumentException($"The token {token} is not from the stream {stream.Name} of the provider "
+                + $"'{queue.Publisher.Provider}'. The subscription goes on with new events."));
+        else if (own?.SequenceNumber <= index.Removed.Sequence)
+            cursor.Fail(new DataNotAvailableException($"The event of the token {token} is no longer kept. The "
+                + "subscription goes on with the oldest event that is."));
+        return cursor;
+    }
+
+    private OpenStream Open(StreamName name)
+    {
+        if (!_streams.TryGetValue(name, out OpenStream? stream))
+            _streams[name] = stream = new OpenStream(name, index.Read.Sequence + 1);
+        NoteBusy(stream);
+        return stream;
+    }
+
+    private void NoteBusy(OpenStream stream)
+    {
+        if (_busy.Add(stream) && _busy.Count == 1) queue.Work.Set();
+    }
+
+    private void Wake(OpenStream stream)
+    {
+        _untold.Add(stream);
+        _news.Set();
+    }
+}

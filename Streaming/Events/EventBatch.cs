@@ -1,0 +1,43 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Serialization;
+using Orleans.Streams;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>The events of one call to a subscriber. They stay serialized until the subscriber reads them.</summary>
+/// <param name="progress">Follows the last event.</param>
+[GenerateSerializer, Immutable, Alias("orleans-raft.event-batch"),
+    SerializationCallbacks(typeof(OnDeserializedCallbacks))]
+internal sealed class EventBatch(StreamToken progress, Serializer serializer) : IBatchContainer, IOnDeserialized
+{
+    [Id(0)]
+    private readonly StreamToken _progress = progress;
+
+    [Id(1)]
+    private readonly List<(long Sequence, int Index, byte[] Bytes)> _events = [];
+
+    [NonSerialized]
+    private Serializer _serializer = serializer;
+
+    public StreamId StreamId => _progress.Stream.ToId();
+
+    public StreamSequenceToken SequenceToken => _progress;
+
+    public int Count => _events.Count;
+
+    public (EventPosition Position, byte[] Bytes) First =>
+        (new(_events[0].Sequence, _events[0].Index), _events[0].Bytes);
+
+    public void Add(EventPosition position, byte[] bytes) => _events.Add((position.Sequence, position.Index, bytes));
+
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>() => _events.Select(stored => Tuple.Create(
+        (T)_serializer.Deserialize<object>(stored.Bytes)!,
+        (StreamSequenceToken)_progress.At(new(stored.Sequence, stored.Index))));
+
+    /// <summary>The call itself carries the context.</summary>
+    public bool ImportRequestContext() => false;
+
+    void IOnDeserialized.OnDeserialized(DeserializationContext context) =>
+        _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
+}

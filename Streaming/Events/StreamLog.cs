@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Streaming;
+
+internal static partial class StreamLog
+{
+    [LoggerMessage(400, LogLevel.Warning, "The streams '{Provider}' keep the {Stored} queues that they began with. The "
+        + "setting Queues = {Setting} applies only to a provider with a new name.")]
+    public static partial void QueuesStay(ILogger logger, string provider, int stored, int setting);
+
+    [LoggerMessage(401, LogLevel.Warning, "The streams '{Provider}' wait for the store. {Reason}")]
+    public static partial void Waiting(ILogger logger, string provider, string reason);
+
+    [LoggerMessage(402, LogLevel.Warning, "A subscriber of {Stream} gets earlier events only when the next one is "
+        + "published, because the store could not be reached. {Reason}")]
+    public static partial void NotWoken(ILogger logger, StreamName stream, string reason);
+
+    [LoggerMessage(403, LogLevel.Warning, "{Queue} pauses, and goes on in a second. {Reason}")]
+    public static partial void Paused(ILogger logger, string queue, string reason, Exception? unexpected);
+
+    [LoggerMessage(404, LogLevel.Warning, "{Subscriber} did not take an event of {Stream}, which is sent again. "
+        + "{Reason}")]
+    public static partial void NotDelivered(ILogger logger, GrainId subscriber, StreamName stream, string reason);
+
+    [LoggerMessage(405, LogLevel.Error, "An event of {Stream} for {Subscriber} is now the dead letter {Id}. See: kv "
+        + "streams dead")]
+    public static partial void DeadLetter(ILogger logger, string stream, string subscriber, string id,
+        Exception failure);
+
+    [LoggerMessage(406, LogLevel.Error, "{Queue} exceeds MaxRetainedBytes, so undelivered events of {Stream} were "
+        + "removed.")]
+    public static partial void Lost(ILogger logger, string queue, StreamName stream);
+
+    [LoggerMessage(407, LogLevel.Warning, "{Grain} was deactivated with {Count} staged events. They appear only if "
+        + "their "
+        + "state was written to a grain storage of Orleans.Raft.")]
+    public static partial void LeftStaged(ILogger logger, GrainId grain, int count);
+}

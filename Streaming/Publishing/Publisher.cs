@@ -1,0 +1,133 @@
+using System.Buffers.Binary;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Serialization;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>Writes the events of one provider to its queues. Thread-safe.</summary>
+internal sealed class Publisher(IServiceProvider services, string provider)
+{
+    private const int MostStreamIdBytes = 1024;
+
+    /// <summary>The index's rows need this much.</summary>
+    private const int LeastValueBytes = 128 << 10;
+
+    private readonly Lazy<IKeyValueStore> _store = new(services.GetStore);
+    private readonly Lock _lock = new();
+    private Task<Queues>? _queues;
+
+    public string Provider => provider;
+
+    public IKeyValueStore Store => _store.Value;
+
+    public OrleansRaftStreamOptions Options { get; } = services.GetOptionsByName<OrleansRaftStreamOptions>(provider);
+
+    public Serializer Serializer { get; } = services.GetRequiredService<Serializer>();
+
+    public ILogger Logger { get; } = services.GetRequiredService<ILoggerFactory>()
+        .CreateLogger("Orleans.Raft.Streaming");
+
+    /// <summary>Reads the provider's layout once, and stores it if there is none.</summary>
+    public Task<Queues> GetQueuesAsync()
+    {
+        // Not on the scheduler of the first caller, a grain that may be deactivated meanwhile.
+        lock (_lock) return _queues is { IsFaulted: false, IsCanceled: false }
+            ? _queues
+            : _queues = Task.Run(LoadAsync);
+    }
+
+    public EventRow Serialize<T>(StreamId stream, IEnumerable<T> events, Dictionary<string, object>? context)
+    {
+        if (stream.FullKey.Length is 0 or > MostStreamIdBytes)
+            throw new ArgumentException($"The stream's id has {stream.FullKey.Length} bytes; it must have 1 to "
+                + $"{MostStreamIdBytes}. Nothing was published.", nameof(stream));
+        return new EventRow(stream.ToName(), DateTimeOffset.UtcNow,
+            context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
+            [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);
+    }
+
+    public async Task PublishAsync(EventRow row)
+    {
+        byte[] bytes = row.Encode();
+        Queues queues = await GetQueuesAsync();
+        queues.CheckSize(row.Stream, bytes.Length);
+        await Store.EnqueueAsync(queues.EventPrefixes[queues.NumberOf(row.Stream)], bytes);
+    }
+
+    /// <summary>
+    /// Makes a queue's reader ask a stream's subscribers where they want to go on. Orleans would ask only with the next
+    /// event.
+    /// </summary>
+    /// <param name="asksAll">False if only new subscribers must be asked.</param>
+    public async Task WakeAsync(StreamName stream, bool asksAll)
+    {
+        if (stream.Namespace.Length + stream.Key.Length > MostStreamIdBytes) return;
+        try
+        {
+            await PublishAsync(
+                new EventRow(stream, DateTimeOffset.UtcNow, Context: [], Events: []) { AsksAll = asksAll });
+        }
+        catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException)
+        {
+            // The subscription itself stands, so its caller must not get an error.
+            StreamLog.NotWoken(Logger, stream, failure.Message);
+        }
+    }
+
+    private async Task<Queues> LoadAsync()
+    {
+        int valueBytes = (await Store.GetLimitsAsync() ?? new StoreLimits()).MaxValueBytes;
+        if (valueBytes < LeastValueBytes)
+            throw new OrleansConfigurationException($"Streams need values of {LeastValueBytes} bytes, and this store "
+                + $"allows {valueBytes}. Form it with a higher MaxValueBytes.");
+        string service = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+        var layout = new StreamLayout(service, provider, Options.Queues);
+        byte[] key = layout.Keys.Layout;
+        ReadOnlyMemory<byte>? stored = await Store.GetAsync(key);
+        try
+        {
+            stored ??= (await Store.CompareAndSetAsync(key, expected: null, layout.Encode().AsMemory())).Current;
+        }
+        catch (OutcomeUnknownException failure)
+        {
+            // A producer must not think that its event may have been stored.
+            throw new UnavailableException($"The streams '{provider}' could not be set up. {failure.Message}");
+        }
+        if (stored is { } row) layout = StreamLayout.Decode(key, row);
+        if (layout.Queues != Options.Queues) StreamLog.QueuesStay(Logger, provider, layout.Queues, Options.Queues);
+        return new Queues(layout, valueBytes - DeadLetterRow.MostOverheadBytes);
+    }
+}
+
+/// <summary>The queues of a provider.</summary>
+internal sealed class Queues
+{
+    private readonly int _mostRowBytes;
+
+    public Queues(StreamLayout layout, int mostRowBytes)
+    {
+        _mostRowBytes = mostRowBytes;
+        Keys = [.. Enumerable.Range(0, layout.Queues).Select(layout.Keys.Queue)];
+        EventPrefixes = Array.ConvertAll(Keys, keys => ProviderKeys.Encode(keys.Events));
+    }
+
+    public QueueRowKeys[] Keys { get; }
+
+    public byte[][] EventPrefixes { get; }
+
+    public int NumberOf(StreamName stream) =>
+        (int)(BinaryPrimitives.ReadUInt32LittleEndian(stream.Hash.ToByteArray()) % (uint)Keys.Length);
+
+    public void CheckSize(StreamName stream, int rowBytes)
+    {
+        if (rowBytes > _mostRowBytes)
+            throw new ArgumentException(
+                $"The events for {stream} have {rowBytes} bytes with their request context; one "
+                + $"call may publish {_mostRowBytes}. Nothing was published.");
+    }
+}

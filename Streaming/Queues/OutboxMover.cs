@@ -1,0 +1,71 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>Moves events from the outbox to the queue, each exactly once.</summary>
+/// <remarks>
+/// An append cannot be part of a transaction. So the mover appends an empty row for each event, and then one
+/// transaction fills those rows and deletes the events from the outbox. Invariant: a reader passes an empty row only
+/// after the fence has shown that no such transaction can still commit.
+/// </remarks>
+internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisposable
+{
+    private const int MostRows = 256;
+    private const int MostBytes = 64 << 10;
+
+    private readonly KeyRange _outbox = KeyRange.Prefix(queue.Keys.Outbox);
+
+    // Where the next scan begins. Going round keeps the states with high keys from starving.
+    private ReadOnlyMemory<byte>? _next;
+
+    public Doorbell Bell { get; } = new(queue, KeyRange.Prefix(queue.Keys.Outbox));
+
+    /// <summary>Moves some events; false if there were none.</summary>
+    public async Task<bool> MoveAsync()
+    {
+        List<KeyValueEntry> rows = await ScanAsync();
+        if (rows.Count == 0) return false;
+        try
+        {
+            long[] places = await Task.WhenAll(rows.Select(_ => queue.Events.EnqueueAsync(default, queue.Stopping)));
+            Array.Sort(places);
+            StoreTransaction move = queue.Store.Transaction();
+            for (int i = 0; i < rows.Count; i++)
+                move.Delete(rows[i].Key).Put(queue.Events.KeyOf(places[i]), rows[i].Value);
+            await fence.CommitAsync(move);
+        }
+        catch (KeyValueException failure) when (failure is StoreFullException or UpgradeNeededException)
+        {
+            // The events in the queue must still be delivered.
+            StreamLog.Paused(queue.Logger, $"The outbox of {queue.Name}", failure.Message, null);
+            RingLaterAsync().Ignore();
+            return false;
+        }
+        return true;
+    }
+
+    public void Dispose() => Bell.Dispose();
+
+    private async Task RingLaterAsync()
+    {
+        await Task.Delay(TimeSpan.FromSeconds(1), queue.Stopping);
+        Bell.Ring();
+    }
+
+    private async Task<List<KeyValueEntry>> ScanAsync()
+    {
+        List<KeyValueEntry> rows = [];
+        int bytes = 0;
+        await foreach (KeyValueEntry row in queue.Store.ScanAsync(
+            _next ?? _outbox.Start, _outbox.End, new ScanOptions(Limit: MostRows), queue.Stopping))
+        {
+            rows.Add(row);
+            if ((bytes += row.Value.Length) >= MostBytes) break;
+        }
+        bool isFull = rows.Count == MostRows || bytes >= MostBytes;
+        if (isFull || _next is not null) Bell.Ring();
+        // The next scan begins with the last state's prefix, so that it never skips that state's first events.
+        _next = isFull ? rows[^1].Key[..rows[^1].Key.Span.LastIndexOf((byte)'/')] : default(ReadOnlyMemory<byte>?);
+        return rows;
+    }
+}

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>The metrics of the queues that this process reads.</summary>
+internal static class StreamMetrics
+{
+    private static readonly ConcurrentDictionary<QueueContext, (DateTimeOffset? Oldest, int Waiting)> s_queues = [];
+    private static readonly Meter s_meter = CreateMeter();
+    private static readonly Counter<long> s_deadLetters = s_meter.CreateCounter<long>("raft.stream_dead_letters",
+        "{event}");
+    private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>("raft.stream_losses", "{loss}");
+
+    /// <param name="oldest">When the oldest undelivered event was published; null if there is none.</param>
+    public static void Note(QueueContext queue, DateTimeOffset? oldest, int waiting) =>
+        s_queues[queue] = (oldest, waiting);
+
+    public static void Forget(QueueContext queue) => s_queues.TryRemove(queue, out _);
+
+    public static void CountDeadLetter(QueueContext queue) => s_deadLetters.Add(1, TagsOf(queue));
+
+    public static void CountLoss(QueueContext queue) => s_losses.Add(1, TagsOf(queue));
+
+    private static Meter CreateMeter()
+    {
+        var meter = new Meter("Orleans.Raft");
+        meter.CreateObservableGauge("raft.stream_lag_seconds", () => s_queues.Select(queue => new Measurement<double>(
+            Math.Max(0, (DateTimeOffset.UtcNow - queue.Value.Oldest)?.TotalSeconds ?? 0), TagsOf(queue.Key))), "s");
+        meter.CreateObservableGauge("raft.stream_waiting_streams",
+            () => s_queues.Select(queue => new Measurement<long>(queue.Value.Waiting, TagsOf(queue.Key))), "{stream}");
+        return meter;
+    }
+
+    private static KeyValuePair<string, object?>[] TagsOf(QueueContext queue) =>
+        [new("provider", queue.Publisher.Provider), new("queue", queue.Number)];
+}

@@ -1,0 +1,91 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Raft.KeyValue;
+using Orleans.Streams;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>What Orleans' persistent streams ask of a provider.</summary>
+internal sealed class QueueAdapter(IServiceProvider services, Publisher publisher)
+    : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IConsistentRingStreamQueueMapper,
+        ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>Orleans starts the agents after the stage in which the layout is read.</summary>
+    public const int AgentsStage = ServiceLifecycleStage.Active + 1;
+
+    private Queues? _queues;
+    private QueueId[] _ids = [];
+
+    public string Name => publisher.Provider;
+
+    public bool IsRewindable => true;
+
+    public StreamProviderDirection Direction => StreamProviderDirection.ReadWrite;
+
+    private IGrainContext Agent => services.GetRequiredService<IGrainContextAccessor>().GrainContext!;
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe($"OrleansRaft.Streams.{Name}", AgentsStage - 1, ReadLayoutAsync);
+
+    public Task<IQueueAdapter> CreateAdapter()
+    {
+        // A host without a store learns that now, and not with its first event.
+        _ = publisher.Store;
+        return Task.FromResult<IQueueAdapter>(this);
+    }
+
+    public IQueueAdapterCache GetQueueAdapterCache() => this;
+
+    public IStreamQueueMapper GetStreamQueueMapper() => this;
+
+    public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) =>
+        Task.FromResult<IStreamFailureHandler>(new NoOpStreamDeliveryFailureHandler());
+
+    public async Task QueueMessageBatchAsync<T>(
+        StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token,
+            Dictionary<string, object>? requestContext)
+    {
+        if (token is not null)
+            throw new ArgumentException("The store numbers events itself, so pass no token. Nothing was published.",
+                nameof(token));
+        if (publisher.Serialize(streamId, events, requestContext) is { Events.Length: > 0 } row)
+            await publisher.PublishAsync(row);
+    }
+
+    /// <remarks>An agent asks for its cache and then for its receiver, in one turn.</remarks>
+    public IQueueCache CreateQueueCache(QueueId queueId)
+    {
+        var receiver = new QueueReceiver(services, publisher, _queues!, (int)queueId.GetNumericId());
+        Agent.SetComponent(receiver);
+        Agent.SetComponent(receiver.Cache);
+        return receiver.Cache;
+    }
+
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => Agent.GetComponent<QueueReceiver>()!;
+
+    public IEnumerable<QueueId> GetAllQueues() => _ids;
+
+    public IEnumerable<QueueId> GetQueuesForRange(IRingRange range) =>
+        _ids.Where(id => range.InRange(id.GetUniformHashCode()));
+
+    public QueueId GetQueueForStream(StreamId streamId) => _ids[_queues!.NumberOf(streamId.ToName())];
+
+    private async Task ReadLayoutAsync(CancellationToken token)
+    {
+        while (_queues is null)
+        {
+            try
+            {
+                _queues = await publisher.GetQueuesAsync().WaitAsync(token);
+            }
+            catch (UnavailableException failure)
+            {
+                StreamLog.Waiting(publisher.Logger, Name, failure.Message);
+                await Task.Delay(TimeSpan.FromSeconds(1), token);
+            }
+        }
+        var ring = new HashRingBasedStreamQueueMapper(
+            new HashRingStreamQueueMapperOptions { TotalQueueCount = _queues.Keys.Length }, Name);
+        _ids = [.. ring.GetAllQueues().OrderBy(id => id.GetNumericId())];
+    }
+}

@@ -1,0 +1,15 @@
+using System.CommandLine;
+using Orleans.Raft.Chaos.Streams;
+using Orleans.Raft.CommandLine;
+
+var rounds = new Option<int>("--rounds") { Description = "How often one silo is ended.", DefaultValueFactory = _ => 2 };
+var root = new RootCommand("Kills silos under streams, the outbox, journals, jobs and the event store.") { rounds };
+root.SetAction(async (parsed, _) =>
+{
+    using var silos = new Silos();
+    return await new StreamsRun(silos).RunAsync(parsed.GetValue(rounds)) ? 0 : 1;
+});
+var silo = new Command("silo", "Runs one silo, until its standard input has a line or ends.");
+silo.SetAction((_, _) => Silos.ServeAsync());
+root.Add(silo);
+return await StrictCommandLine.RunAsync(root, args);

@@ -1,0 +1,76 @@
+using System.Security.Cryptography;
+using Orleans.Raft.EventSourcing;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Journaling;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Feeds damaged rows to the providers' parsers.</summary>
+public sealed class RowFuzzTests
+{
+    private static readonly byte[] Key = [.. "key"u8];
+    private static readonly StreamName Stream = new("space", "k\u00ff");
+    private static readonly DateTimeOffset Time = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
+    private static readonly Guid Id = new("00112233-4455-6677-8899-aabbccddeeff");
+
+    /// <summary>A valid row of each kind, and a function that reads and writes it again.</summary>
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> Formats = new()
+    {
+        ["event"] = (new EventRow(Stream, Time, [1], [[2, 3], []]) { OnlyFor = Id }.Encode(),
+            row => EventRow.Decode(Key, row).Encode()),
+        ["dead letter"] = (new DeadLetterRow("s", "g", Time, "why", [1]).Encode(), row => DeadLetterRow.Decode(Key, row)
+            .Encode()),
+        ["layout"] = (new StreamLayout("s", "p", 8).Encode(), row => StreamLayout.Decode(Key, row).Encode()),
+        ["reader"] = (new ReaderRecord(Id, "silo", new(9, 90), new(1, 10), 2, [new(Stream, new(3, 1), [(Id, new(4))])])
+            .Encode(),
+            row => ReaderRecord.Decode(Key, row).Encode()),
+        ["index"] =
+            (IndexEntry.Encode([new(3, 200), new(700, 1)]), row => IndexEntry.Encode(IndexEntry.Decode(Key, row))),
+        ["segment"] = (new Segment(new(9, 90), Time, [(Id, 9)]).Encode(), row => Segment.Decode(Key, row).Encode()),
+        ["catalog"] = (new CatalogRow("j", "json", new() { ["a"] = "1", ["b"] = "2" }).Encode(),
+            row => CatalogRow.Decode(Key, RecordHead.Inline(row)).Row.Encode()),
+        ["log head"] = (new LogHead(1, 7, [(Id, 3)]).Encode(), row => LogHead.Decode(Key, row).Encode()),
+    };
+
+    public static TheoryData<string> Names => [.. Formats.Keys];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_damaged_row_is_read_or_refused_in_bounded_memory(string format)
+    {
+        (byte[] valid, Func<byte[], byte[]> recode) = Formats[format];
+        Assert.Equal(valid, recode(valid));
+        int inputs = int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 1000;
+        for (int seed = 0; seed < inputs; seed++)
+        {
+            byte[] row = Damage(valid, new Random(seed));
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Exception? failure = Record.Exception(() => recode(row));
+            Assert.True(failure is null or InvalidDataException, $"seed {seed}, {Convert.ToHexString(row)}: {failure}");
+            Assert.True(GC.GetAllocatedBytesForCurrentThread() - before < 1 << 20, $"seed {seed} allocates too much");
+        }
+    }
+
+    /// <summary>These rows are in users' stores.</summary>
+    [Fact]
+    public void The_rows_keep_their_bytes() => Assert.Equal(
+        "99C43FD413F24629", Convert.ToHexString(SHA256.HashData(
+            [.. Formats.Values.SelectMany(format => format.Row), .. Stream.Hash.ToByteArray()]))[..16]);
+
+    private static byte[] Damage(byte[] valid, Random random)
+    {
+        List<byte> row = [.. valid];
+        for (int changes = 1 + random.Next(3); changes > 0 && row.Count > 0; changes--)
+        {
+            int at = random.Next(row.Count);
+            switch (random.Next(4))
+            {
+                case 0: row[at] = (byte)random.Next(256); break;
+                case 1: row.RemoveRange(at, random.Next(row.Count - at + 1)); break;
+                case 2: row.InsertRange(at, [255, 255, 255, 255, (byte)random.Next(16)]); break;
+                default: row[at] ^= (byte)(1 << random.Next(8)); break;
+            }
+        }
+        return [.. row];
+    }
+}
