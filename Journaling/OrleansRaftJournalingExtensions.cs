@@ -1,8 +1,11 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Hosting;
 using Orleans.Journaling;
+using Orleans.Journaling.Json;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Journaling;
@@ -44,7 +47,19 @@ public static class OrleansRaftJournalingExtensions
             // By default Orleans abandons jobs for good once four silos have died while they held them.
             options.MaxAdoptedCount = int.MaxValue;
             configure?.Invoke(options);
-        });
+        }).ConfigureServices(services => services.PostConfigure<JsonJournalOptions>(KeepReflection));
+
+    /// <summary>
+    /// Orleans gives the JSON of all journals a resolver for its jobs. As the only one, it would turn reflection off,
+    /// and
+    /// no durable grain could store a class of the application.
+    /// </summary>
+    private static void KeepReflection(JsonJournalOptions options)
+    {
+        if (JsonSerializer.IsReflectionEnabledByDefault && options.SerializerOptions.TypeInfoResolverChain.All(
+            resolver => resolver.GetType().Assembly == typeof(DurableJobsOptions).Assembly))
+            options.AddTypeInfoResolver(new DefaultJsonTypeInfoResolver());
+    }
 
     /// <summary>Orleans calls this for each section <c>Orleans:Journaling:NAME</c>.</summary>
     internal sealed class ConfiguredJournaling : IProviderBuilder<ISiloBuilder>

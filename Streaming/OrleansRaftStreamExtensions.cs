@@ -89,8 +89,8 @@ public static class OrleansRaftStreamExtensions
     private static void ListenForResumes(IServiceCollection services, string name) =>
         services.AddKeyedSingleton<IStreamProvider>(name, (provider, _) =>
             ActivatorUtilities.CreateInstance<PersistentStreamProvider>(provider, name,
-                provider.GetOptionsByName<StreamPubSubOptions>(name), provider.GetOptionsByName<StreamLifecycleOptions>(
-                    name),
+                provider.GetOptionsByName<StreamPubSubOptions>(name),
+                provider.GetOptionsByName<StreamLifecycleOptions>(name),
                 new ResumeListener(provider.GetRequiredService<ILogger<PersistentStreamProvider>>(),
                     provider.GetRequiredKeyedService<Publisher>(name))));
 

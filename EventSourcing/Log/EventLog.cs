@@ -25,8 +25,8 @@ internal sealed class EventLog(IKeyValueStore store, string prefix)
     {
         MostEventBytes = (await store.GetLimitsAsync())?.MaxValueBytes ?? MostEventBytes;
         StoredRecord? stored = await _records.ReadAsync(_headKey, CancellationToken.None);
-        (Head, _version) = (stored?.Value is { } row ? LogHead.Decode(_headKey, row) : LogHead.Empty, stored?.Version
-            ?? default);
+        Head = stored?.Value is { } row ? LogHead.Decode(_headKey, row) : LogHead.Empty;
+        _version = stored?.Version ?? default;
     }
 
     /// <summary>Begins a new append. Until the next call of this, <see cref="AppendAsync"/> only repeats it.</summary>

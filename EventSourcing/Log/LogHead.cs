@@ -5,7 +5,8 @@ namespace Orleans.Raft.EventSourcing;
 /// <summary>Where a grain's log ends. Rows of later events are left over from a write that did not finish.</summary>
 /// <param name="Generation">How often the log was cleared. It is part of the events' keys.</param>
 /// <param name="Count">The number of events, including those that were truncated.</param>
-/// <param name="Writes">The last write of each of the latest writers, by which a writer learns what a lost answer was.
+/// <param name="Writes">The last write of each of the latest writers, which shows whether an unanswered write was
+/// applied.
 /// </param>
 internal sealed record LogHead(int Generation, int Count, (Guid Writer, long Number)[] Writes)
 {

@@ -18,9 +18,14 @@ internal readonly record struct RecordWrite(bool Applied, RecordVersion Version,
 /// </summary>
 internal sealed class RecordStore(IKeyValueStore store)
 {
+    public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
+
     private static readonly StoreLimits DefaultLimits = new();
 
     private readonly ChunkStore _chunks = new(store);
+
+    /// <summary>Whether a write without an answer is repeated until its outcome is known.</summary>
+    public bool AwaitsOutcomes { get; init; }
 
     /// <summary>Reads a record; null if it is missing.</summary>
     /// <exception cref="InvalidDataException">Rows of the record were changed from outside.</exception>
@@ -149,12 +154,41 @@ internal sealed class RecordStore(IKeyValueStore store)
         {
             return await transaction.CommitAsync(token);
         }
+        catch (OutcomeUnknownException) when (AwaitsOutcomes)
+        {
+            return await AwaitOutcomeAsync(transaction, key, head, token);
+        }
         catch (OutcomeUnknownException)
         {
             if (await FindOwnWriteAsync(key, head, token) is not { } version) throw;
             return new TransactionResult(Conflict: null, [version]);
         }
     }
+
+    /// <summary>The transaction's condition lets only one attempt through, and the row shows whether one was.</summary>
+    private async Task<TransactionResult> AwaitOutcomeAsync(
+        StoreTransaction transaction, byte[] key, byte[]? head, CancellationToken token)
+    {
+        while (true)
+        {
+            try
+            {
+                TransactionResult result = await transaction.CommitAsync(token);
+                return !result.Committed
+                    && VersionIfOwn(await store.ReadAsync(key, default, token), head) is { } version
+                    ? new TransactionResult(Conflict: null, [version])
+                    : result;
+            }
+            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
+            {
+                await Task.Delay(RetryPause, token);
+            }
+        }
+    }
+
+    private static long? VersionIfOwn(VersionedValue? row, byte[]? head) => head is null
+        ? row is null ? 0 : null
+        : row?.Value.Span.SequenceEqual(head) == true ? row.Version : null;
 
     /// <summary>
     /// Checks whether a write that got no answer was applied. Returns the resulting version, or null if the outcome is
@@ -164,9 +198,7 @@ internal sealed class RecordStore(IKeyValueStore store)
     {
         try
         {
-            VersionedValue? row = await store.ReadAsync(key, default, token);
-            if (head is null) return row is null ? 0 : null;
-            return row is not null && row.Value.Span.SequenceEqual(head) ? row.Version : null;
+            return VersionIfOwn(await store.ReadAsync(key, default, token), head);
         }
         catch (UnavailableException)
         {

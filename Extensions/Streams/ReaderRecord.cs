@@ -15,7 +15,9 @@ internal readonly record struct QueueMark(long Sequence, long Bytes)
 /// <summary>A stream with events that some subscriber does not have yet.</summary>
 /// <param name="From">Every subscriber has the events before this position.</param>
 /// <param name="Ahead">The subscriptions that are known to have more.</param>
-internal sealed record WaitingStream(StreamName Stream, EventPosition From, (Guid Id, EventPosition Next)[] Ahead);
+/// <param name="LostThrough">Subscribers up to this row have lost events, and must be told; 0 if none has.</param>
+internal sealed record WaitingStream(
+    StreamName Stream, EventPosition From, long LostThrough, (Guid Id, EventPosition Next)[] Ahead);
 
 /// <summary>
 /// How far a queue is delivered. Invariant: every row up to <paramref name="Indexed"/> is in the index, and has reached
@@ -46,6 +48,7 @@ internal sealed record ReaderRecord(
         {
             waiting.Stream.Write(writer);
             waiting.From.Write(writer);
+            writer.WriteNumber(waiting.LostThrough);
             writer.WriteList(waiting.Ahead, subscription =>
             {
                 writer.WriteGuid(subscription.Id);
@@ -55,5 +58,6 @@ internal sealed record ReaderRecord(
     });
 
     private static WaitingStream ReadWaiting(BinaryReader reader) => new(StreamName.Read(reader),
-        EventPosition.Read(reader), reader.ReadList(static ahead => (ahead.ReadGuid(), EventPosition.Read(ahead))));
+        EventPosition.Read(reader), reader.ReadNumber(), reader.ReadList(
+            static ahead => (ahead.ReadGuid(), EventPosition.Read(ahead))));
 }

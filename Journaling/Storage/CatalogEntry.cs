@@ -5,16 +5,15 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Journaling;
 
 /// <summary>Reads and changes one journal's row in the catalog.</summary>
-internal sealed class CatalogEntry(IKeyValueStore store, byte[] key, JournalId id)
+internal sealed class CatalogEntry(IKeyValueStore store, RecordStore records, byte[] key, JournalId id)
 {
-    private readonly RecordStore _records = new(store);
-
     public byte[] Key => key;
 
-    public async Task<bool> CreateAsync(IReadOnlyDictionary<string, string>? properties, CancellationToken token) =>
-        (await _records.WriteAsync(key, new CatalogRow(id.Value, "", CatalogRow.Check(properties)).Encode(), default,
-            token))
-        .Applied;
+    public async Task<bool> CreateAsync(IReadOnlyDictionary<string, string>? properties, CancellationToken token)
+    {
+        byte[] row = new CatalogRow(id.Value, "", CatalogRow.Check(properties)).Encode();
+        return (await records.WriteAsync(key, row, default, token)).Applied;
+    }
 
     public async Task<(CatalogRow? Row, IJournalMetadata? Metadata, long Version)> ReadAsync(CancellationToken token)
     {
@@ -40,7 +39,7 @@ internal sealed class CatalogEntry(IKeyValueStore store, byte[] key, JournalId i
             if (!changes) return metadata;
             foreach ((string name, string value) in added) row.Properties[name] = value;
             long stamp = Random.Shared.NextInt64();
-            if ((await _records.WriteAsync(key, row.Encode(), new(version, HasChunks: false), token, stamp)).Applied)
+            if ((await records.WriteAsync(key, row.Encode(), new(version, HasChunks: false), token, stamp)).Applied)
                 return row.Describe(stamp);
         }
         return null;

@@ -14,8 +14,8 @@ namespace Orleans.Raft.Journaling;
 /// Invariant: every change requires that the base has the version that this writer knows, and that the next numbered
 /// row is missing. So a stale writer is refused, and so is an append that is sent twice.
 /// </remarks>
-internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, JournalId id, string formatKey)
-    : IJournalStorage
+internal sealed class RaftJournal(
+    IKeyValueStore store, RecordStore records, JournalKeys keys, JournalId id, string formatKey) : IJournalStorage
 {
     /// <summary>One transaction replaces the base and deletes the appended rows, so their number has a limit.</summary>
     private const int MostAppends = 1000;
@@ -23,8 +23,7 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
     private const int LeastAppendsToCompact = 100;
     private const int LeastBytesToCompact = 256 << 10;
 
-    private readonly RecordStore _records = new(store);
-    private readonly CatalogEntry _entry = new(store, keys.Entry(id), id);
+    private readonly CatalogEntry _entry = new(store, records, keys.Entry(id), id);
     private readonly string _prefix = keys.Content(id);
 
     // Null until the journal was read or written.
@@ -45,8 +44,8 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
         (await _entry.ReadAsync(cancellationToken)).Metadata;
 
     public async ValueTask<IJournalMetadata?> UpdateMetadataAsync(IReadOnlyDictionary<string, string>? set = null,
-        IEnumerable<string>? remove = null, string? expectedETag = null, CancellationToken cancellationToken =
-            default) =>
+        IEnumerable<string>? remove = null, string? expectedETag = null,
+        CancellationToken cancellationToken = default) =>
         await _entry.UpdateAsync(set, remove, expectedETag, cancellationToken);
 
     public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
@@ -75,7 +74,7 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
             await WriteBaseAsync(tip, old.FormatKey!, [.. old.Parts, bytes], cancellationToken);
             return;
         }
-        RecordWrite write = await _records.WriteAsync(KeyOf(tip.Appends), bytes, default, cancellationToken,
+        RecordWrite write = await records.WriteAsync(KeyOf(tip.Appends), bytes, default, cancellationToken,
             also: transaction => transaction.RequireVersion(BaseKey, tip.Base.Number));
         _tip = write.Applied
             ? tip with { Appends = tip.Appends + 1, AppendedBytes = tip.AppendedBytes + bytes.Length }
@@ -91,7 +90,7 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
     public async ValueTask DeleteAsync(CancellationToken cancellationToken)
     {
         Tip tip = _tip ??= (await LoadAsync(cancellationToken)).Tip;
-        RecordWrite write = await _records.ClearAsync(BaseKey, tip.Base, delete: true, cancellationToken,
+        RecordWrite write = await records.ClearAsync(BaseKey, tip.Base, delete: true, cancellationToken,
             also: transaction => DeleteAppends(transaction, tip).Delete(_entry.Key));
         _tip = write.Applied ? default(Tip) : throw Stale();
     }
@@ -120,7 +119,7 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
         do
         {
             Action<StoreTransaction> nameFormat = await _entry.NameFormatAsync(format, token);
-            write = await _records.WriteAsync(
+            write = await records.WriteAsync(
                 BaseKey, record, tip.Base, token, also: transaction => nameFormat(DeleteAppends(transaction, tip)));
         }
         // A change of the metadata does not make this writer stale.
@@ -130,7 +129,7 @@ internal sealed class RaftJournal(IKeyValueStore store, JournalKeys keys, Journa
 
     private async Task<Content> LoadAsync(CancellationToken token)
     {
-        while (await _records.ReadAsync(BaseKey, token) is { Value: { } record } stored)
+        while (await records.ReadAsync(BaseKey, token) is { Value: { } record } stored)
         {
             (string format, byte[] first) = RowFormat.Read(
                 BaseKey, record, reader => (reader.ReadString(), reader.ReadRun()));

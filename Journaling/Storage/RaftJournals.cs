@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orleans.Journaling;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Journaling;
@@ -9,9 +10,14 @@ namespace Orleans.Raft.Journaling;
 internal sealed class RaftJournals(IKeyValueStore store, JournalKeys keys, string formatKey)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
-    public IJournalStorage CreateStorage(JournalId journalId) => journalId.IsDefault
-        ? throw new ArgumentException("A journal needs an id.", nameof(journalId))
-        : new RaftJournal(store, keys, journalId, formatKey);
+    public IJournalStorage CreateStorage(JournalId journalId)
+    {
+        if (journalId.IsDefault) throw new ArgumentException("A journal needs an id.", nameof(journalId));
+        bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
+        var journal = new RaftJournal(store, new RecordStore(store) { AwaitsOutcomes = hasJobs }, keys,
+            journalId, formatKey);
+        return hasJobs ? new WaitingJournal(journal) : journal;
+    }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
         JournalCatalogListOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken =

@@ -110,9 +110,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         long mostLogBytes = engine is null
             ? options.Replica.NodeLogBytes
             : EngineBudgetOf(_budget).LogBytes(options.Replica, engine.Cache.SpareBytes);
-        var use = new MemoryUse(
-            data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes, engine?.Cache.Bytes
-                ?? 0);
+        var use = new MemoryUse(data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes,
+            engine?.Cache.Bytes ?? 0);
         return _starting.IsOver ? use : _starting.Include(use);
     }
 

@@ -10,8 +10,13 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     // until the agent asks for more, which it does only when it has made the cursors for all subscribers.
     private EventPosition? _untold;
     private EventPosition? _told;
+
+    // For each of those two: whether a row without events has come, which asks for the subscribers' positions.
     private bool _hasUntoldQuestion;
     private bool _hasToldQuestion;
+
+    // The first position of the cursors that were disposed while they were behind, since the last one was made.
+    private EventPosition? _abandoned;
 
     public StreamName Name => name;
 
@@ -29,6 +34,9 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     /// <summary>The positions that an earlier reader stored for subscriptions, until their cursors have taken them.
     /// </summary>
     public Dictionary<Guid, EventPosition>? Stored { get; private set; }
+
+    /// <summary>The last undelivered row that the retention has removed; 0 once all subscribers have gone on.</summary>
+    public long LostThrough { get; set; }
 
     /// <summary>The token with which the agent was told of the stream last.</summary>
     public StreamToken? Notice { get; private set; }
@@ -61,11 +69,35 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
         CachedBytes += row.Bytes;
     }
 
+    public void Add(SubscriberCursor cursor)
+    {
+        Cursors.Add(cursor);
+        _abandoned = null;
+    }
+
+    /// <summary>
+    /// Returns true if the agent must be told of the stream again. It also disposes all cursors when it forgets a
+    /// stream
+    /// that seems idle, or loses a registration, and then the subscribers still need their events.
+    /// </summary>
+    public bool Remove(SubscriberCursor cursor)
+    {
+        if (!Cursors.Remove(cursor)) return false;
+        // The agent has just made the cursor that replaces one whose subscriber is at another position.
+        if (cursor.IsTurnedDown && Cursors is [.., { HasDefaultStart: false } next] && next.Subscription == Guid.Empty)
+            next.Identify(cursor.Subscription);
+        else if (cursor.IsBehind) _abandoned = EventPosition.Earlier(_abandoned, cursor.Next);
+        if (Cursors.Count > 0 || _abandoned is not { } abandoned) return false;
+        (_untold, _abandoned) = (EventPosition.Earlier(_untold, abandoned), null);
+        return true;
+    }
+
     /// <summary>Takes over what an earlier reader left undelivered.</summary>
     public void Adopt(WaitingStream waiting)
     {
         _untold = EventPosition.Earlier(_untold, waiting.From);
         Stored = waiting.Ahead.DistinctBy(subscription => subscription.Id).ToDictionary();
+        LostThrough = Math.Max(LostThrough, waiting.LostThrough);
         Ask(all: true);
     }
 
@@ -78,7 +110,7 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
 
     public void NoteClaimed() => (_told, _hasToldQuestion) = (null, false);
 
-    public WaitingStream Describe(EventPosition from) => new(name, from, [.. Cursors
+    public WaitingStream Describe(EventPosition from) => new(name, from, LostThrough, [.. Cursors
         .Where(cursor => cursor.Subscription != Guid.Empty).Select(cursor => (cursor.Subscription, cursor.Next))
         .Concat(Stored?.Select(stored => (stored.Key, stored.Value)) ?? [])
         .Where(known => from.IsBefore(known.Item2))]);
@@ -93,7 +125,7 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
         Rows.RemoveRange(0, count);
     }
 
-    public void ForgetStored() => Stored = null;
+    public void NoteDelivered() => (Stored, LostThrough, _abandoned) = (null, 0, null);
 
     /// <summary>Empties the cache, because reading goes on at another row.</summary>
     public void Restart(long sequence)

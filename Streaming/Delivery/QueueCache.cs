@@ -33,7 +33,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     public required bool HasFilter { get; init; }
 
     /// <summary>How long a client may be missing before its subscriptions end.</summary>
-    public required TimeSpan ClientPatience { get; init; }
+    public required TimeSpan ClientTimeout { get; init; }
 
     /// <summary>Cancelled when a reader that stops no longer waits for its subscribers' answers.</summary>
     public required CancellationToken CallsEnded { get; init; }
@@ -94,8 +94,9 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
                 Wake(stream);
                 continue;
             }
-            stream.ForgetStored();
+            stream.NoteDelivered();
             _busy.Remove(stream);
+            _untold.Remove(stream);
             if (stream.Cursors.Count == 0) _streams.Remove(stream.Name);
         }
         long excess = _busy.Sum(stream => stream.CachedBytes) - queue.Options.CacheBytes;
@@ -108,8 +109,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
         return [.. waiting];
     }
 
-    /// <summary>Tells the subscribers that lose events with the given segments, and returns how many streams do.
-    /// </summary>
+    /// <summary>Notes which streams lose events with the given segments, and returns their number.</summary>
     public int NoteRemoved(IEnumerable<Segment> segments)
     {
         Dictionary<Guid, long> lastRemoved = [];
@@ -124,11 +124,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
             losses++;
             StreamLog.Lost(queue.Logger, queue.Name, stream.Name);
             StreamMetrics.CountLoss(queue);
-            foreach (SubscriberCursor cursor in stream.Cursors.Where(cursor => cursor.Next.Sequence <= last))
-                cursor.Fail(
-                    new DataNotAvailableException($"Events of {stream.Name} were removed before this subscriber "
-                    + "got them, because the streams exceeded MaxRetainedBytes. It goes on with the oldest one that "
-                    + "is kept."));
+            stream.LostThrough = last;
             Wake(stream);
         }
         return losses;
@@ -161,14 +157,16 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     /// positions.</remarks>
     public void Remove(SubscriberCursor cursor)
     {
-        if (!queue.Stopping.IsCancellationRequested && cursor.Stream.Cursors.Remove(cursor)) NoteBusy(cursor.Stream);
+        if (queue.Stopping.IsCancellationRequested) return;
+        NoteBusy(cursor.Stream);
+        if (cursor.Stream.Remove(cursor)) Wake(cursor.Stream);
     }
 
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token)
     {
         OpenStream stream = Open(streamId.ToName());
         SubscriberCursor cursor = Create(stream, token);
-        stream.Cursors.Add(cursor);
+        stream.Add(cursor);
         return cursor;
     }
 
@@ -215,8 +213,8 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
             && given.Stream == stream.Name ? given : null;
         if (own is { IsProgress: true }) return new SubscriberCursor(this, stream, own.Next);
 
-        var cursor = new SubscriberCursor(this, stream, isBeginning ? default : own?.Position ?? stream.FirstUndelivered
-            ?? now);
+        EventPosition start = isBeginning ? default : own?.Position ?? stream.FirstUndelivered ?? now;
+        var cursor = new SubscriberCursor(this, stream, start);
         cursor.OfferFirst(token, own?.Next ?? cursor.Next);
         if (own is null && !isBeginning)
             cursor.Fail(new ArgumentException($"The token {token} is not from the stream {stream.Name} of the provider "

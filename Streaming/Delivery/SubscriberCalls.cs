@@ -47,7 +47,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         }
         (_failingSince, _refusals) = (null, 0);
         // A subscriber that is at another position answers with that, and the agent makes a new cursor.
-        if (call.Result is not null) return;
+        if (cursor.IsTurnedDown = call.Result is not null) return;
         offer.IsAccepted = true;
         cursor.Advance(end);
         if (Stopwatch.GetElapsedTime(began) > CallTime) BatchEvents = Math.Max(1, BatchEvents / 2);
@@ -102,7 +102,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         // This exception makes the agent end the subscription. A client gets the time to find another gateway first,
         // and a grain throws it only because a client that it has called is gone.
         if (failure is ClientNotAvailableException
-            && (!subscriber.IsClient() || Stopwatch.GetElapsedTime(_failingSince.Value) < cache.ClientPatience))
+            && (!subscriber.IsClient() || Stopwatch.GetElapsedTime(_failingSince.Value) < cache.ClientTimeout))
             throw new TimeoutException(failure.Message, failure);
         if (IsOutage(failure) || batch.Count == 0) return;
         if (_singlyUntil.IsBefore(end)) _singlyUntil = end;

@@ -32,6 +32,9 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     /// </summary>
     public bool MustAsk { get; set; }
 
+    /// <summary>Whether the subscriber has answered the last call with another position.</summary>
+    public bool IsTurnedDown { get; set; }
+
     public SubscriberCalls Calls => _calls ??= new SubscriberCalls(cache, this);
 
     public bool IsBehind => MustAsk || _first is not null || _error is not null || Next.Sequence < stream.CachedFrom
@@ -53,7 +56,7 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
 
     public void Identify(Guid subscription)
     {
-        if (Subscription != Guid.Empty) return;
+        if (Subscription == subscription) return;
         Subscription = subscription;
         if (stream.Stored?.Remove(subscription, out EventPosition stored) == true && HasDefaultStart) Advance(stored);
     }
@@ -74,6 +77,10 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     public bool MoveNext()
     {
         if (_offer?.IfSkipped is { } skipped) Advance(skipped);
+        bool hasLoss = Next.Sequence > 0 && Next.Sequence <= stream.LostThrough;
+        // The agent tries only once to report an error, so a subscriber must have answered just before.
+        if (hasLoss && _first is null && HasDefaultStart && _offer is not { IsAccepted: true }) _first = EmptyOffer();
+        else if (hasLoss && _first is null) NoteLoss();
         if (_error is not null && _first is null)
         {
             stream.AfterError = Next;
@@ -109,9 +116,17 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
             var end = new EventPosition(row.Sequence + 1);
             return new Offer(this, cache.TokenBefore(stream, end), row, cache.Serializer) { IfSkipped = end };
         }
-        return MustAsk && !_isLoading
-            ? new Offer(this, cache.TokenBefore(stream, Next), row: null, cache.Serializer)
-            : null;
+        return MustAsk && !_isLoading ? EmptyOffer() : null;
+    }
+
+    private Offer EmptyOffer() => new(this, cache.TokenBefore(stream, Next), row: null, cache.Serializer);
+
+    private void NoteLoss()
+    {
+        Advance(new EventPosition(stream.LostThrough + 1));
+        _error ??= new DataNotAvailableException(
+            $"Events of {stream.Name} were removed before this subscriber got them, "
+            + "because the streams exceeded MaxRetainedBytes. It goes on with the oldest one that is kept.");
     }
 
     /// <summary>The row that comes next; null if there is none, or if it must first be read from the store.</summary>

@@ -33,7 +33,6 @@ internal static partial class StreamLog
     public static partial void Lost(ILogger logger, string queue, StreamName stream);
 
     [LoggerMessage(407, LogLevel.Warning, "{Grain} was deactivated with {Count} staged events. They appear only if "
-        + "their "
-        + "state was written to a grain storage of Orleans.Raft.")]
+        + "their state was written to a grain storage of Orleans.Raft.")]
     public static partial void LeftStaged(ILogger logger, GrainId grain, int count);
 }

@@ -25,8 +25,9 @@ internal sealed class Doorbell(QueueContext queue, KeyRange range) : IDisposable
         WatchAsync(_watching.Token).Ignore();
     }
 
-    /// <summary>Stops watching until the next <see cref="Listen"/>.</summary>
-    public void Dispose()
+    public void Dispose() => StopListening();
+
+    public void StopListening()
     {
         _watching?.Cancel();
         _watching?.Dispose();

@@ -64,8 +64,11 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
         }
         bool isFull = rows.Count == MostRows || bytes >= MostBytes;
         if (isFull || _next is not null) Bell.Ring();
-        // The next scan begins with the last state's prefix, so that it never skips that state's first events.
-        _next = isFull ? rows[^1].Key[..rows[^1].Key.Span.LastIndexOf((byte)'/')] : default(ReadOnlyMemory<byte>?);
+        // The next scan begins with the last state's first event, or after a state that has filled the page by itself.
+        KeyRange last = isFull
+            ? KeyRange.Prefix(rows[^1].Key[..(rows[^1].Key.Span.LastIndexOf((byte)'/') + 1)])
+            : default;
+        _next = !isFull ? default(ReadOnlyMemory<byte>?) : last.Contains(rows[0].Key.Span) ? last.End : last.Start;
         return rows;
     }
 }

@@ -51,8 +51,8 @@ internal sealed class QueueIndex(QueueContext queue)
     }
 
     /// <summary>
-    /// Stores the index of the rows that were read. Those are facts, so a reader that has lost the queue may write them
-    /// too. The segment comes first, because the retention finds the other rows through it.
+    /// Stores the index of the rows that were read. Every reader finds the same entries, so one that has lost the queue
+    /// may write them too. The segment comes first, because the retention finds the other rows through it.
     /// </summary>
     public async Task StoreAsync(Guid reader, CancellationToken token)
     {

@@ -147,7 +147,7 @@ internal sealed class QueueReader : IDisposable
         }
         _hasBacklog = items.Count == PageRows || bytes >= PageBytes;
         _polls = items.Count >= BusyRows || _hasBacklog ? 16 : Math.Max(0, _polls - 1);
-        if (_polls > 0) _bell.Dispose();
+        if (_polls > 0) _bell.StopListening();
         else _bell.Listen();
     }
 

@@ -28,7 +28,7 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
         Cache = new QueueCache(queue, new QueueIndex(queue))
         {
             HasFilter = services.GetKeyedService<IStreamFilter>(publisher.Provider) is not null,
-            ClientPatience = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout,
+            ClientTimeout = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout,
             CallsEnded = _callsEnded.Token,
         };
         _reader = new QueueReader(Cache, services.GetRequiredService<ILocalSiloDetails>().Name);

@@ -21,7 +21,8 @@ public sealed class RowFuzzTests
         ["dead letter"] = (new DeadLetterRow("s", "g", Time, "why", [1]).Encode(), row => DeadLetterRow.Decode(Key, row)
             .Encode()),
         ["layout"] = (new StreamLayout("s", "p", 8).Encode(), row => StreamLayout.Decode(Key, row).Encode()),
-        ["reader"] = (new ReaderRecord(Id, "silo", new(9, 90), new(1, 10), 2, [new(Stream, new(3, 1), [(Id, new(4))])])
+        ["reader"] = (
+            new ReaderRecord(Id, "silo", new(9, 90), new(1, 10), 2, [new(Stream, new(3, 1), 5, [(Id, new(4))])])
             .Encode(),
             row => ReaderRecord.Decode(Key, row).Encode()),
         ["index"] =

@@ -90,6 +90,19 @@ public sealed class JournalTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_journal_of_jobs_waits_for_the_store_and_stores_an_unanswered_append_once()
+    {
+        var store = new InterceptedStore(cluster.Store)
+        {
+            LostAnswer = 5,
+            Before = call => call is 1 or 6 ? throw new UnavailableException("The test says so.") : Task.CompletedTask,
+        };
+        IJournalStorage journal = JournalsOn(store).CreateStorage(new JournalId("jobs/shards/1"));
+        for (int i = 0; i < 3; i++) await ChangeAsync(journal, "append");
+        Assert.Equal("json:aaa", await ReadAsync(journal));
+    }
+
+    [Fact]
     public async Task Metadata_changes_by_its_own_ETag_and_does_not_disturb_the_writer()
     {
         IJournalStorage writer = Open(), other = Open();
