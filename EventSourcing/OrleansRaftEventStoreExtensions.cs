@@ -2,7 +2,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.EventSourcing;
-using Orleans.Hosting;
 using Orleans.Providers;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Extensions;

@@ -19,12 +19,13 @@ internal sealed class ScaleRows(IKeyValueStore store, int count)
     /// <summary>Keys whose numbers differ by this much are neighbours; see <see cref="LoadKeys"/>.</summary>
     private const int Stride = 94;
 
-    /// <summary>Writes every row. Each of a few writers fills its part of the keys in order, as an import does.</summary>
+    /// <summary>Writes the missing rows. Each of a few writers fills its part in order, as an import does.</summary>
     public Task FillAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, Stride).Chunk((Stride / Writers) + 1).Select(async firsts =>
         {
             foreach (int[] numbers in firsts.SelectMany(NeighboursFrom).Chunk(BatchRows))
             {
+                if (await store.GetAsync(Key(numbers[^1]), cancellationToken: cancellationToken) is not null) continue;
                 WriteOperation[] rows = [.. numbers.Select(number => new WriteOperation(Key(number), Value(number)))];
                 await store.BatchAsync(rows, cancellationToken);
             }

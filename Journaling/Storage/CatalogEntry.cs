@@ -34,7 +34,9 @@ internal sealed class CatalogEntry(IKeyValueStore store, RecordStore records, by
         while (await ReadAsync(token) is ({ } row, { } metadata, long version)
             && (expectedETag ?? metadata.ETag) == metadata.ETag)
         {
-            bool changes = removed.Keys.Count(row.Properties.Remove) > 0
+            int before = row.Properties.Count;
+            foreach (string name in removed.Keys) row.Properties.Remove(name);
+            bool changes = row.Properties.Count < before
                 || added.Any(property => row.Properties.GetValueOrDefault(property.Key) != property.Value);
             if (!changes) return metadata;
             foreach ((string name, string value) in added) row.Properties[name] = value;

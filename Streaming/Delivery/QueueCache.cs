@@ -63,13 +63,18 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
         }
     }
 
-    /// <summary>Waits until some streams have work for the agent.</summary>
+    /// <summary>Waits a while for streams that have work for the agent.</summary>
     public async Task<IList<IBatchContainer>> WaitForNoticesAsync()
     {
         foreach (OpenStream stream in _told) stream.NoteClaimed();
         _told = [];
-        while (_untold.Count == 0) await _news.WaitAsync(Timeout.InfiniteTimeSpan, queue.Stopping);
-        queue.Stopping.ThrowIfCancellationRequested();
+        if (_untold.Count == 0)
+        {
+            // The agent forgets idle streams only between its calls, and it logs a cancellation as an error.
+            await _news.WaitAsync(TimeSpan.FromSeconds(1), queue.Stopping).ConfigureAwait(
+                ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        }
+        if (queue.Stopping.IsCancellationRequested) return [];
         _told = [.. _untold];
         _untold.Clear();
         return Array.ConvertAll(_told, IBatchContainer (stream) =>

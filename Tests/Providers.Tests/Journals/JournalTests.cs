@@ -139,12 +139,12 @@ public sealed class JournalTests(SharedCluster cluster)
 
     private static ReadOnlySequence<byte> Bytes(string text) => new(Encoding.UTF8.GetBytes(text));
 
-    private static Task ChangeAsync(IJournalStorage journal, string how) => (how switch
+    private static Task ChangeAsync(IJournalStorage journal, string how) => how switch
     {
-        "append" => journal.AppendAsync(Bytes("a"), default),
-        "replace" => journal.ReplaceAsync(Bytes("r"), default),
-        _ => journal.DeleteAsync(default),
-    }).AsTask();
+        "append" => journal.AppendAsync(Bytes("a"), default).AsTask(),
+        "replace" => journal.ReplaceAsync(Bytes("r"), default).AsTask(),
+        _ => journal.DeleteAsync(default).AsTask(),
+    };
 
     private static async Task<string> ReadAsync(IJournalStorage journal)
     {

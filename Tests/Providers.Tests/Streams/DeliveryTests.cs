@@ -35,6 +35,17 @@ public sealed class DeliveryTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task Many_producers_of_one_stream_each_keep_their_order()
+    {
+        IAsyncStream<int> stream = cluster.NewStream<int>();
+        var seen = new Recorder<int>();
+        await stream.SubscribeAsync(seen);
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(producer => stream.PublishAsync(100 * producer, 10)));
+        Assert.All((await seen.NextAsync(80)).GroupBy(number => number / 100),
+            producer => Assert.Equal(Enumerable.Range(100 * producer.Key, 10), producer));
+    }
+
+    [Fact]
     public async Task A_batch_observer_gets_all_events_and_each_has_its_request_context()
     {
         IAsyncStream<int> stream = cluster.NewStream<int>();
