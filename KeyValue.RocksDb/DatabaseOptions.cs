@@ -34,6 +34,8 @@ internal static class DatabaseOptions
             // Most reads are of rows that have not changed lately.
             $"memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02",
             $"compression=kLZ4Compression",
+            // A checkpoint makes a small file of one group, so few of these overlap. Each merge rewrites their ranges.
+            $"level0_file_num_compaction_trigger=10",
             $"target_file_size_base={32 << 20};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
             // The disk guard reserves room for two merges of this size.
             $"max_compaction_bytes={256 << 20};max_background_jobs=3",

@@ -44,6 +44,17 @@ internal sealed class RowCache
     /// </summary>
     public long NewOwner() => Interlocked.Add(ref _lastOwner, IRows.Families);
 
+    /// <summary>Prefetches what <see cref="FetchRow"/> reads, and returns its argument.</summary>
+    public ulong FetchPlace(long owner, ReadOnlySpan<byte> key)
+    {
+        ulong hash = RowCacheShard.HashOf(owner, key);
+        ShardOf(hash).FetchPlace(hash);
+        return hash;
+    }
+
+    /// <summary>Prefetches a row into the processor's cache.</summary>
+    public void FetchRow(ulong hash) => ShardOf(hash).FetchRow(hash);
+
     /// <summary>Whether a key is cached. If so, it counts as used and stays longer.</summary>
     public bool Touch(long owner, ReadOnlySpan<byte> key)
     {

@@ -11,13 +11,15 @@ internal sealed class RowCacheShard(int segmentBytes)
 {
     private const int HeadBytes = 17;
 
-    /// <summary>The estimated size of an entry of the index, including the spare room of the dictionary.</summary>
+    /// <summary>The estimated size of an entry of the index, including the free slots.</summary>
     private const int IndexBytes = 56;
+
+    private const int MostFetchedBytes = 384;
 
     private readonly Lock _lock = new();
 
     // Invariant: this names the latest row of each hash. A row whose hash is taken by another key is lost.
-    private readonly Dictionary<ulong, Place> _index = [];
+    private readonly RowPlaces _index = new();
     private readonly Queue<int> _oldestFirst = new();
     private readonly List<Segment?> _segments = [];
     private int _newest = -1;
@@ -42,6 +44,17 @@ internal sealed class RowCacheShard(int segmentBytes)
         {
             _limitBytes = bytes;
             Shrink();
+        }
+    }
+
+    public void FetchPlace(ulong hash) => _index.Fetch(hash);
+
+    public void FetchRow(ulong hash)
+    {
+        lock (_lock)
+        {
+            if (_index.TryGet(hash, out RowPlace place))
+                Prefetch.Bytes(RowAt(place)[..Math.Min(place.Length, MostFetchedBytes)]);
         }
     }
 
@@ -90,19 +103,20 @@ internal sealed class RowCacheShard(int segmentBytes)
     /// <summary>A key's row with its head; empty if it is not cached.</summary>
     private Span<byte> Find(ulong hash, long owner, ReadOnlySpan<byte> key)
     {
-        if (!_index.TryGetValue(hash, out Place place)) return default;
-        Span<byte> row = _segments[place.Segment]!.Bytes.AsSpan(place.Offset);
+        if (!_index.TryGet(hash, out RowPlace place)) return default;
+        Span<byte> row = RowAt(place);
         ref Head head = ref HeadOf(row);
-        return head.Owner == owner && key.SequenceEqual(row.Slice(HeadBytes, head.KeyLength))
-            ? row[..head.Length] : default;
+        return head.Owner == owner && key.SequenceEqual(row.Slice(HeadBytes, head.KeyLength)) ? row : default;
     }
+
+    private Span<byte> RowAt(RowPlace place) => _segments[place.Segment]!.Bytes.AsSpan(place.Offset, place.Length);
 
     private Span<byte> Append(ulong hash, int length)
     {
         // This ends, because a second round finds no row that is marked as used.
         while (_newest < 0 || _segments[_newest]!.Length + length > segmentBytes) BeginSegment();
         Segment segment = _segments[_newest]!;
-        _index[hash] = new Place(_newest, segment.Length);
+        _index.Set(hash, new RowPlace(_newest, segment.Length, length));
         segment.Length += length;
         return segment.Bytes.AsSpan(segment.Length - length, length);
     }
@@ -145,7 +159,7 @@ internal sealed class RowCacheShard(int segmentBytes)
             Head head = HeadOf(row);
             length = head.Length;
             ulong hash = HashOf(head.Owner, row.Slice(HeadBytes, head.KeyLength));
-            if (!_index.TryGetValue(hash, out Place place) || place != new Place(number, offset)) continue;
+            if (!_index.TryGet(hash, out RowPlace place) || place != new RowPlace(number, offset, length)) continue;
             if (!keepsUsed || !head.IsUsed)
             {
                 _index.Remove(hash);
@@ -153,7 +167,7 @@ internal sealed class RowCacheShard(int segmentBytes)
             }
             HeadOf(row).IsUsed = false;
             row[..length].CopyTo(segment.Bytes.AsSpan(kept));
-            _index[hash] = new Place(number, kept);
+            _index.Set(hash, place with { Offset = kept });
             kept += length;
         }
         segment.Length = kept;
@@ -170,8 +184,6 @@ internal sealed class RowCacheShard(int segmentBytes)
         public int Length;
         public bool IsUsed;
     }
-
-    private readonly record struct Place(int Segment, int Offset);
 
     private sealed class Segment(int bytes)
     {

@@ -9,6 +9,15 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     /// <summary>A reply holds only a few pages, however many scans were asked for.</summary>
     private const int MostScannedBytes = 8 << 20;
 
+    /// <summary>So many keys are looked up in the cache together, so that they wait for memory at the same time.
+    /// </summary>
+    private const int KeysPerLookup = 16;
+
+    // The keys that are not looked up yet. A fetch is filled and started without a pause, so its thread can hold them.
+    [ThreadStatic]
+    private static (ByteBuffer Bytes, (ColumnFamily Family, int End, ulong Hash)[] Keys)? t_held;
+
+    private int _held;
     private List<(ColumnFamily Family, byte[] Key)>? _keys;
     private List<Action>? _scans;
     private byte[]? _cut;
@@ -18,8 +27,16 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     public void AddKey(ColumnFamily family, ReadOnlySpan<byte> key)
     {
-        if (rows.IsInMemory(family, key)) _hits++;
-        else (_keys ??= []).Add((family, key.ToArray()));
+        if (saved is null || !Prefetch.IsSupported)
+        {
+            LookUp(family, key);
+            return;
+        }
+        var (bytes, keys) = t_held ??= (new ByteBuffer(), new (ColumnFamily, int, ulong)[KeysPerLookup]);
+        if (_held == 0) bytes.Clear();
+        bytes.Bytes(key);
+        keys[_held++] = (family, bytes.Length, access.Cache.FetchPlace(saved.CacheOwner + (int)family, key));
+        if (_held == KeysPerLookup) LookUpHeld();
     }
 
     /// <remarks>Ranges are not cached as rows. Reading one leaves it in the engine's own cache.</remarks>
@@ -49,6 +66,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     public Task? Start()
     {
+        if (_held > 0) LookUpHeld();
         access.CountFetch(_hits, _keys?.Count ?? 0);
         if (_keys is null && _scans is null && _cut is null && _removal is null) return null;
 
@@ -63,6 +81,21 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     private static async Task WaitForAllAsync(List<Task> work)
     {
         foreach (Task one in work) await one;
+    }
+
+    private void LookUpHeld()
+    {
+        var (bytes, keys) = t_held!.Value;
+        for (int i = 0; i < _held; i++) access.Cache.FetchRow(keys[i].Hash);
+        for (int i = 0, start = 0; i < _held; start = keys[i++].End)
+            LookUp(keys[i].Family, bytes.Written[start..keys[i].End]);
+        _held = 0;
+    }
+
+    private void LookUp(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        if (rows.IsInMemory(family, key)) _hits++;
+        else (_keys ??= []).Add((family, key.ToArray()));
     }
 
     private async Task ReadAsync(List<(ColumnFamily Family, byte[] Key)> keys)

@@ -107,9 +107,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         // Unsaved changes count as log, because a checkpoint frees both.
         long[] data = Array.ConvertAll(replicas, replica => replica.LastingBytes);
         EngineAccess? engine = node.States.Engine;
-        long mostLogBytes = engine is null
-            ? options.Replica.NodeLogBytes
-            : EngineBudgetOf(_budget).LogBytes(options.Replica, engine.Cache.SpareBytes);
+        long mostLogBytes =
+            engine is null ? options.Replica.NodeLogBytes : EngineBudgetOf(_budget).LogBytes(options.Replica);
         var use = new MemoryUse(data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), mostLogBytes,
             engine?.Cache.Bytes ?? 0);
         return _starting.IsOver ? use : _starting.Include(use);
@@ -147,18 +146,22 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             MemoryUse use = Use(replicas);
             MemoryBudget? budget = _budget = Measure(use);
             long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
-            Volatile.Write(ref _logLimitBytes, logLimit);
             LimitCaches(use, budget);
+            // The logs borrow half of what the cache of rows leaves unused. Checkpoints then come less often, so that
+            // a row that is written again and again reaches the engine fewer times.
+            long spare = node.States.Engine?.Cache.SpareBytes ?? 0;
+            long lent = Math.Min(spare / 2, options.Replica.NodeLogBytes - logLimit);
+            Volatile.Write(ref _logLimitBytes, logLimit + lent);
             long stored = replicas.Sum(replica => replica.SnapshotBytes);
             if (stored > SnapshotOverheadBytes && node.States.Engine is null)
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
-            long logRoom = (logLimit * 3 / 4) - use.LogBytes;
+            long logRoom = (logLimit * 3 / 4) + lent - use.LogBytes;
             bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
             long room = budget?.RoomBytes ?? long.MaxValue;
             // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
             long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit);
-            bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + allowedExcess;
+            bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + lent + allowedExcess;
             _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
             _idle = (appliedEntries, _state == SpaceState.Enough && logRoom >= 0 ? now + IdlePeriod : now);

@@ -31,12 +31,7 @@ internal readonly record struct EngineBudget(long BoundBytes)
             : UnlimitedBytes);
 
     /// <summary>The limit for logs and unsaved changes together. Writes wait when they reach twice as much.</summary>
-    /// <param name="spareCacheBytes">
-    /// The logs borrow what the cache of rows leaves unused. Checkpoints then come less often, so that a row that is
-    /// written again and again reaches the engine fewer times.
-    /// </param>
-    public long LogBytes(ReplicaOptions options, long spareCacheBytes = 0) =>
-        Math.Min(options.NodeLogBytes, (BoundBytes / 6) + (spareCacheBytes / 2));
+    public long LogBytes(ReplicaOptions options) => Math.Min(options.NodeLogBytes, BoundBytes / 6);
 
     /// <param name="dataBytes">What the replicas hold in memory in any case, such as sessions.</param>
     /// <param name="diskBytes">The size of the engine's files.</param>

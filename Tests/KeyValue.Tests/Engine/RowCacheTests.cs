@@ -20,6 +20,23 @@ public sealed class RowCacheTests
         Assert.InRange(_cache.Bytes, 0, 320 << 10);
     }
 
+    [Theory]
+    [InlineData(12)]
+    [InlineData(700)]
+    public void The_places_behave_like_a_dictionary(int hashes)
+    {
+        var (places, model, random) = (new RowPlaces(), new Dictionary<ulong, RowPlace>(), new Random(hashes));
+        ulong[] all = [.. Enumerable.Range(0, hashes).Select(_ => (ulong)random.NextInt64())];
+        for (int step = 1; step < 30_000; step++)
+        {
+            ulong changed = all[random.Next(hashes)], asked = all[random.Next(hashes)];
+            if (random.Next(3) > 0) places.Set(changed, model[changed] = new RowPlace(0, 0, step));
+            else if (model.Remove(changed) || step % 2 == 0) places.Remove(changed);
+            Assert.Equal((model.TryGetValue(asked, out RowPlace expected), expected, model.Count),
+                (places.TryGet(asked, out RowPlace found), found, places.Count));
+        }
+    }
+
     [Fact]
     public void A_value_that_is_too_large_removes_the_old_one()
     {
