@@ -63,12 +63,13 @@ internal static class ScheduledBackups
     private static async Task<GoodBackup> NextAsync(
         ScaleCluster cluster, DateTimeOffset? since, CancellationToken token)
     {
-        since ??= (await BackupRecords.Schedule.ReadAsync(cluster.Store, token)).Record?.Good?.Moment;
+        ScheduleRecord? earlier = (await BackupRecords.Schedule.ReadAsync(cluster.Store, token)).Record;
+        since ??= earlier?.Good?.Moment;
         while (true)
         {
             ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(cluster.Store, token)).Record;
             if (record?.Good is { } good && !(good.Moment <= since)) return good;
-            if (record?.Failure is { } failure && !(record.Attempted <= since))
+            if (record?.Failure is { } failure && record.Attempted != earlier?.Attempted)
                 throw new BenchException(failure.Message);
             await Task.Delay(200, token);
         }
