@@ -1,0 +1,123 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Migration;
+
+internal enum MoveDirection
+{
+    In,
+    Out,
+}
+
+/// <summary>Which side has the current data. These numbers are stored, and a move only goes forward.</summary>
+internal enum MoveStage : byte
+{
+    /// <summary>Some silos may know only the other provider, so all use that one alone.</summary>
+    Prepared = 1,
+
+    /// <summary>Writes go to the store. What the store has never held is taken from the other provider.</summary>
+    Moving = 2,
+
+    /// <summary>The store has everything.</summary>
+    Finished = 3,
+}
+
+/// <summary>The rows by which all silos agree on the progress of one provider's move.</summary>
+/// <remarks>
+/// Invariant: a write that went to one side alone is acknowledged only if the stage still allowed that afterwards. So
+/// whoever sees the next stage also sees that write.
+/// </remarks>
+internal sealed class MoveStages(IServiceProvider services, string name, MoveDirection direction)
+{
+    private static readonly ReadOnlyMemory<byte> Present = "1"u8.ToArray();
+
+    private volatile bool _hasLeftPrepared;
+    private volatile bool _isFinished;
+    private volatile bool _mirrors;
+
+    public MoveDirection Direction => direction;
+
+    public string Prefix { get; } = ProviderKeys.Prefix("moves", services.GetCluster().ServiceId, name);
+
+    /// <summary>The keys of the provider's states in the store.</summary>
+    public GrainKeys States { get; } = new("state", services.GetCluster().ServiceId, name);
+
+    /// <summary>Whether the last read of the stage has found it finished.</summary>
+    public bool IsKnownFinished => _isFinished;
+
+    private IKeyValueStore Store => field ??= services.GetStore();
+
+    private byte[] StageKey => Key("stage");
+
+    public byte[] Key(string row) => ProviderKeys.Encode(Prefix + row);
+
+    public async Task<MoveStage> ReadAsync(CancellationToken token)
+    {
+        if (_isFinished) return MoveStage.Finished;
+        MoveStage stage = await Store.GetAsync(StageKey, default, token) is not { } row ? await CreateAsync(token)
+            : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
+            : throw RowFormat.Unreadable(StageKey);
+        if (stage > MoveStage.Prepared) _hasLeftPrepared = true;
+        if (stage == MoveStage.Finished) _isFinished = true;
+        return stage;
+    }
+
+    public async ValueTask<bool> IsPreparedAsync(CancellationToken token) =>
+        !_hasLeftPrepared && await ReadAsync(token) == MoveStage.Prepared;
+
+    /// <summary>Whether a write to the store must reach the other provider too before it is acknowledged.</summary>
+    public async ValueTask<bool> MirrorsAsync(CancellationToken token)
+    {
+        if (!_mirrors && await Store.GetAsync(Key("mirrors"), default, token) is not null) _mirrors = true;
+        return _mirrors;
+    }
+
+    public async Task<bool> HasBegunAsync(CancellationToken token) =>
+        direction == MoveDirection.In ? !await IsPreparedAsync(token) : await MirrorsAsync(token);
+
+    /// <summary>Every silo that uses the provider must take part in the move by now.</summary>
+    public async Task BeginAsync(CancellationToken token)
+    {
+        await ReadAsync(token);
+        if (direction == MoveDirection.In) await AdvanceAsync(MoveStage.Prepared, MoveStage.Moving, token);
+        else await Store.PutAsync(Key("mirrors"), Present, cancellationToken: token);
+    }
+
+    public Task NoteComparedAsync(CancellationToken token) =>
+        Store.PutAsync(Key("compared"), Present, cancellationToken: token);
+
+    /// <returns>False if no comparison has found everything in the store.</returns>
+    public async Task<bool> TryFinishAsync(CancellationToken token)
+    {
+        if (await Store.GetAsync(Key("compared"), default, token) is null) return false;
+        await AdvanceAsync(MoveStage.Moving, MoveStage.Finished, token);
+        return true;
+    }
+
+    /// <summary>After the move, rows are deleted for good. A delayed import must not bring one back.</summary>
+    public void RequireMoving(StoreTransaction import) => import.RequireValue(StageKey, Encode(MoveStage.Moving));
+
+    private static byte[] Encode(MoveStage stage) => [(byte)stage];
+
+    private Task<CompareAndSetResult> AdvanceAsync(MoveStage? from, MoveStage to, CancellationToken token) =>
+        Store.CompareAndSetAsync(
+            StageKey, from is { } stage ? Encode(stage) : null, Encode(to), cancellationToken: token);
+
+    private async Task<MoveStage> CreateAsync(CancellationToken token)
+    {
+        bool hasStates = direction == MoveDirection.In
+            && await Store.ScanAsync(States.All, new ScanOptions { Limit = 1 }, token).AnyAsync(token);
+        if (!hasStates)
+        {
+            await AdvanceAsync(null, direction == MoveDirection.In ? MoveStage.Prepared : MoveStage.Finished, token);
+        }
+        else if (await Store.GetAsync(StageKey, default, token) is null)
+        {
+            throw new InvalidOperationException($"The store has states of the grain storage '{name}' already, which "
+                + "would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. If not, "
+                + $"delete the keys that begin with '{ProviderKeys.Describe(States.All.Start)}'.");
+        }
+        return await ReadAsync(token);
+    }
+}

@@ -1,0 +1,110 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Server;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Migration;
+
+/// <summary>Serves grains from the store or from another provider, as the stage of the move demands.</summary>
+internal sealed class MovingGrainStorage(IServiceProvider services, string name, IGrainStorage other)
+    : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
+
+    // The states whose ETag is one of the other provider.
+    private readonly ConditionalWeakTable<object, object?> _fromOther = [];
+
+    public StatePairs Pairs => field ??= new(services.GetRequiredService<RecordStore>(), _stages, Options, other);
+
+    private OrleansRaftGrainStorageOptions Options => services.GetOptionsByName<OrleansRaftGrainStorageOptions>(name);
+
+    private RaftGrainStorage Own => LazyInitializer.EnsureInitialized(
+        ref field, () => ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, _stages.States, Options));
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        (other as ILifecycleParticipant<ISiloLifecycle>)?.Participate(lifecycle);
+
+    public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public async Task ReadStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    {
+        if (await _stages.IsPreparedAsync(cancellationToken))
+        {
+            await other.ReadStateAsync(stateName, grainId, grainState, cancellationToken);
+            _fromOther.AddOrUpdate(grainState, null);
+            return;
+        }
+        await ImportIfMissingAsync<T>(new StateRecord(grainId, stateName), cancellationToken);
+        await Own.ReadStateAsync(stateName, grainId, grainState, cancellationToken);
+        _fromOther.Remove(grainState);
+    }
+
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new StateRecord(grainId, stateName), grainState,
+            storage => storage.WriteStateAsync(stateName, grainId, grainState, cancellationToken), cancellationToken);
+
+    public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new StateRecord(grainId, stateName), grainState,
+            storage => storage.ClearStateAsync(stateName, grainId, grainState, cancellationToken), cancellationToken);
+
+    private async Task ChangeAsync<T>(
+        StateRecord state, IGrainState<T> grainState, Func<IGrainStorage, Task> change, CancellationToken token)
+    {
+        if (await _stages.IsPreparedAsync(token))
+        {
+            RefuseStagedEvents(state, grainState);
+            await change(other);
+            _fromOther.AddOrUpdate(grainState, null);
+            // If the move has begun meanwhile, an import may have missed this write.
+            if (!await _stages.IsPreparedAsync(token)) await TakeOverAsync(state, grainState, token);
+            return;
+        }
+        if (_fromOther.TryGetValue(grainState, out _)) await TakeOverAsync(state, grainState, token);
+        else if (string.IsNullOrEmpty(grainState.ETag)) await ImportIfMissingAsync<T>(state, token);
+        await change(Own);
+        if (_stages.Direction == MoveDirection.Out && await _stages.MirrorsAsync(token))
+            await Pairs.ExportAsync<T>(state, writes: true, token);
+    }
+
+    private async Task ImportIfMissingAsync<T>(StateRecord state, CancellationToken token)
+    {
+        if (!_stages.IsKnownFinished && !await Pairs.HasRowAsync(state, token)
+            && await _stages.ReadAsync(token) == MoveStage.Moving)
+            await Pairs.ImportAsync<T>(state, writes: true, token);
+    }
+
+    /// <summary>Exchanges the other provider's ETag for the store's, unless somebody has written the state since.
+    /// </summary>
+    private async Task TakeOverAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
+    {
+        (PairOutcome outcome, RecordVersion version, string? etag) =
+            await Pairs.ImportAsync<T>(state, writes: true, token);
+        if (outcome == PairOutcome.Newer || (etag ?? "") != (grainState.ETag ?? ""))
+            throw state.Conflict(etag ?? version.ETag, grainState.ETag);
+        grainState.ETag = version.ETag;
+        _fromOther.Remove(grainState);
+    }
+
+    private void RefuseStagedEvents<T>(StateRecord state, IGrainState<T> grainState)
+    {
+        if (services.GetRequiredService<IGrainContextAccessor>().GrainContext is { } context
+            && context.GrainId == state.Grain
+            && context.GetComponent<IOutbox>()?.EventsOf(grainState, grainState.State) is not null)
+        {
+            throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} cannot take events before "
+                + $"the move of the grain storage '{name}' has begun. Nothing was written.");
+        }
+    }
+}

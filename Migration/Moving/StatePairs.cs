@@ -1,0 +1,105 @@
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Server;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Migration;
+
+/// <summary>What was found, or done, for one state.</summary>
+internal enum PairOutcome
+{
+    /// <summary>Neither side has the state.</summary>
+    Missing,
+    Equal,
+    Different,
+    Copied,
+
+    /// <summary>The store's state is not an import, so it counts whatever the other provider has.</summary>
+    Newer,
+}
+
+/// <summary>Compares and copies single states between the store and the other provider.</summary>
+internal sealed class StatePairs(
+    RecordStore records, MoveStages stages, OrleansRaftGrainStorageOptions options, IGrainStorage other)
+{
+    /// <summary>Marks a row that holds an import. Any later write gives it another stamp.</summary>
+    private const long ImportStamp = -0x496D706F72746564;
+
+    private const int MostAttempts = 10;
+
+    public async Task<bool> HasRowAsync(StateRecord state, CancellationToken token) =>
+        (await records.VersionOfAsync(KeyOf(state), token)).Number != 0;
+
+    /// <summary>Makes the store's state equal to the other provider's, unless it is newer.</summary>
+    /// <param name="writes">If false, only compares.</param>
+    /// <returns>Also the version of the store's row, and the other provider's ETag.</returns>
+    public async Task<(PairOutcome Outcome, RecordVersion Version, string? OtherETag)> ImportAsync<T>(
+        StateRecord state, bool writes, CancellationToken token)
+    {
+        byte[] key = KeyOf(state);
+        while (true)
+        {
+            StoredRecord? own = await records.ReadAsync(key, token);
+            RecordVersion version = own?.Version ?? default;
+            if (own is not null && RecordHead.StampOf(own.Head.Value.Span) != ImportStamp)
+                return (PairOutcome.Newer, version, null);
+            GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
+            if (AreEqual(state, own, theirs))
+                return (theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing, version, theirs.ETag);
+            if (!writes) return (PairOutcome.Different, version, theirs.ETag);
+
+            RecordWrite write = theirs.RecordExists
+                ? await records.WriteAsync(
+                    key, state.Serialize(theirs.State, options), version, token, ImportStamp, also: stages.RequireMoving)
+                : await records.ClearAsync(key, version, delete: false, token, stages.RequireMoving);
+            if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);
+            if (write.Refusal is not null) return (PairOutcome.Newer, version, null);
+        }
+    }
+
+    /// <summary>Makes the other provider's state equal to the store's, if the store has a row for it.</summary>
+    /// <param name="writes">If false, only compares.</param>
+    public async Task<PairOutcome> ExportAsync<T>(StateRecord state, bool writes, CancellationToken token)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            // In this order, the other provider's ETag refuses an export that a newer one has overtaken.
+            GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
+            if (await records.ReadAsync(KeyOf(state), token) is not { } own) return PairOutcome.Missing;
+            if (AreEqual(state, own, theirs)) return theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing;
+            if (!writes) return PairOutcome.Different;
+            try
+            {
+                if (own.Value is { } bytes)
+                {
+                    theirs.State = state.Deserialize<T>(bytes, options)!;
+                    await other.WriteStateAsync(state.Name, state.Grain, theirs, token);
+                }
+                else
+                {
+                    await other.ClearStateAsync(state.Name, state.Grain, theirs, token);
+                }
+                return PairOutcome.Copied;
+            }
+            catch (InconsistentStateException) when (attempt < MostAttempts)
+            {
+                // Another export came between, so compare again.
+            }
+        }
+    }
+
+    private byte[] KeyOf(StateRecord state) => stages.States.Of(state.Grain, state.Name);
+
+    private async Task<GrainState<T>> ReadOtherAsync<T>(StateRecord state, CancellationToken token)
+    {
+        var theirs = new GrainState<T>();
+        await other.ReadStateAsync(state.Name, state.Grain, theirs, token);
+        return theirs;
+    }
+
+    /// <summary>The providers may have different serializers, so both states are read, and written with one.</summary>
+    private bool AreEqual<T>(StateRecord state, StoredRecord? own, GrainState<T> theirs) => own?.Value is { } bytes
+        ? theirs.RecordExists && state.Serialize(state.Deserialize<T>(bytes, options), options).Span
+            .SequenceEqual(state.Serialize(theirs.State, options).Span)
+        : !theirs.RecordExists;
+}

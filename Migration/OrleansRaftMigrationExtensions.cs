@@ -1,0 +1,75 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Providers;
+using Orleans.Raft.Migration;
+using Orleans.Raft.Server;
+using Orleans.Storage;
+
+namespace Orleans.Hosting;
+
+/// <summary>Puts the store in front of the providers that the silo has at this point. Call these after adding them.
+/// </summary>
+public static class OrleansRaftMigrationExtensions
+{
+    private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+
+    /// <summary>
+    /// Moves the states of a grain storage into the store. Once all silos have this line, writes go to the store, and
+    /// reads fall through to the other storage. Reminders move together with the default storage.
+    /// </summary>
+    public static ISiloBuilder MoveIntoOrleansRaft(this ISiloBuilder builder, string name = Default) =>
+        AddMove(builder, name, MoveDirection.In);
+
+    /// <summary>
+    /// Moves the store's states into another grain storage of the same name. Once all silos have this line, writes go
+    /// to both. Reminders move together with the default storage.
+    /// </summary>
+    public static ISiloBuilder MoveOutOfOrleansRaft(this ISiloBuilder builder, string name = Default) =>
+        AddMove(builder, name, MoveDirection.Out);
+
+    private static ISiloBuilder AddMove(ISiloBuilder builder, string name, MoveDirection direction)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        IServiceCollection services = ProviderServices.RequireStore(builder);
+        if (services.Has<MoveStages>(name))
+            throw new InvalidOperationException($"The grain storage '{name}' has a move already. Keep one of the two.");
+        services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
+        services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
+        services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
+        WrapStorage(services, name);
+        if (name != Default) return builder;
+        WrapReminders(services);
+        return builder.ConfigureServices(
+            all => all.AddSingleton(provider => provider.GetRequiredKeyedService<GrainStateMove>(name)));
+    }
+
+    private static void WrapStorage(IServiceCollection services, string name)
+    {
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainStorage)
+            && name.Equals(service.ServiceKey)) is not { } other) return;
+        // A cleared state keeps a row, so that reads do not fall through to its old value.
+        services.AddStateOptions<OrleansRaftGrainStorageOptions>(name, options => options.DeleteStateOnClear = false);
+        services.AddKeyedSingleton(name, (provider, _) =>
+        {
+            var storage = (IGrainStorage)(other.KeyedImplementationInstance
+                ?? other.KeyedImplementationFactory?.Invoke(provider, name)
+                ?? ActivatorUtilities.CreateInstance(provider, other.KeyedImplementationType!));
+            return storage is RaftGrainStorage ? storage : new MovingGrainStorage(provider, name, storage);
+        });
+    }
+
+    private static void WrapReminders(IServiceCollection services)
+    {
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService)
+            is not { } other) return;
+        services.AddSingleton(provider =>
+        {
+            var table = (IReminderTable)(other.ImplementationInstance ?? other.ImplementationFactory?.Invoke(provider)
+                ?? ActivatorUtilities.CreateInstance(provider, other.ImplementationType!));
+            return table is RaftReminderTable
+                ? table
+                : new MovingReminderTable(provider, provider.GetRequiredKeyedService<MoveStages>(Default), table);
+        });
+    }
+}

@@ -1,0 +1,161 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Migration;
+using Orleans.Raft.PostgreSql;
+using Orleans.TestingHost;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Follows the manual's deployments, with data that Orleans' own providers wrote.</summary>
+public sealed class MoveTests
+{
+    private static readonly GrainId Reminded = GrainId.Create("nobody", "1");
+
+    private readonly Dictionary<GrainId, string?> _expected = [];
+    private Action<ISiloBuilder> _deployment = _ => { };
+    private InProcessTestCluster _cluster = null!;
+
+    private IServiceProvider Silo => _cluster.Silos[^1].ServiceProvider;
+
+    private IGrainFactory Grains => Silo.GetRequiredService<IGrainFactory>();
+
+    private IReminderTable Reminders => Silo.GetRequiredService<IReminderTable>();
+
+    private GrainStateMove Move => Silo.GetRequiredService<GrainStateMove>();
+
+    [PostgresFact]
+    public async Task States_of_every_kind_move_in_from_PostgreSQL_and_out_again()
+    {
+        await using IOtherProviders other = await PostgresProviders.StartAsync();
+        await MoveInAndOutAsync(other, unclearKeys: 2);
+    }
+
+    [RedisFact]
+    public async Task States_of_every_kind_move_in_from_Redis_and_out_again()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        await MoveInAndOutAsync(other, unclearKeys: 0);
+    }
+
+    [RedisFact]
+    public async Task The_move_begins_only_when_all_silos_take_part_and_active_grains_write_on()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        _deployment = other.AddTo;
+        await using InProcessTestCluster cluster = await StartAsync(silos: 3);
+        _deployment += silo => silo.MoveIntoOrleansRaft();
+        foreach (InProcessSiloHandle silo in cluster.Silos.ToArray())
+        {
+            await WriteManyAsync();
+            if (Silo.GetService<GrainStateMove>() is { } early)
+            {
+                Assert.False(await early.HasBegunAsync());
+                await Assert.ThrowsAsync<InvalidOperationException>(() => early.CopyInAsync(other.Source));
+            }
+            await cluster.RestartSiloAsync(silo);
+            await CheckAsync();
+        }
+        while (!await Move.HasBegunAsync()) await WriteManyAsync();
+        Task<CopyReport> copy = Move.CopyInAsync(other.Source);
+        do await WriteManyAsync();
+        while (!copy.IsCompleted);
+        Assert.True((await copy).IsComplete, $"{await copy}");
+        await CheckAsync();
+
+        Task WriteManyAsync() => Task.WhenAll(Enumerable.Range(0, 30).Select(
+            number => WriteAsync(Grains.GetGrain<IIntegerNote>(number), $"{Guid.NewGuid()}")));
+    }
+
+    private async Task MoveInAndOutAsync(IOtherProviders other, int unclearKeys)
+    {
+        _deployment = other.AddTo;
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        var guid = Guid.Parse("f81d4fae-7dec-11d0-a765-00a0c91e6bf6");
+        INoteGrain[] notes =
+        [
+            .. new[] { guid, Guid.Empty }.Select(key => Grains.GetGrain<IGuidNote>(key)),
+            .. new[] { 0, 1, 2, 3, -1, long.MinValue }.Select(key => Grains.GetGrain<IIntegerNote>(key)),
+            .. new[] { "x", "a/b+c", "\u00e9\u20ac %", "007", $"{guid:N}" }.Select(key => Grains.GetGrain<IStringNote>(key)),
+            Grains.GetGrain<IGuidCompoundNote>(guid, "a+b"), Grains.GetGrain<IIntegerCompoundNote>(0, "x/y"),
+            Grains.GetGrain<IOldStyleNote>(7),
+        ];
+        foreach (INoteGrain note in notes) await WriteAsync(note, $"{note.GetGrainId()}");
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(4), new string('x', 1_500_000));
+        await Grains.GetGrain<ITransactionalNote>("t").Append("a");
+        foreach (string name in new[] { "kept", "removed", "later" }) await RemindAsync(name);
+
+        await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
+        CopyReport dry = await Move.CopyInAsync(other.Source, new() { IsDryRun = true });
+        Assert.Equal((0, notes.Length + 2 - unclearKeys, unclearKeys, 3), Counts(dry, dry.Different));
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(1), "newer");
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(2), null);
+        await ForgetAsync("removed");
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Move.FinishAsync());
+        CopyReport first = await Move.CopyInAsync(other.Source);
+        Assert.Equal((notes.Length - unclearKeys, 2, unclearKeys, 3), Counts(first, first.Newer));
+        Assert.Equal((unclearKeys == 0, unclearKeys), (first.IsComplete, first.Problems.Count));
+        CopyReport second = await Move.CopyInAsync(other.Source, new()
+        {
+            Choose = state => state.Candidates.Select(id => $"{id.Key}" == "7" ? GrainId.Create(id.Type, "007") : id),
+        });
+        Assert.Equal((unclearKeys, notes.Length, 0, 3), Counts(second, second.Equal));
+        await Move.FinishAsync();
+
+        await DeployAsync();
+        await CheckAsync("ab", "kept later");
+
+        await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
+        await WriteAsync(Grains.GetGrain<IStringNote>("only \u00e9/here"), "new");
+        CopyReport back = await Move.CopyOutAsync();
+        Assert.True(back is { IsComplete: true, Copied: 3, Reminders: 2 }, $"{back}");
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(3), "after the copy");
+        await ForgetAsync("later");
+        await RemindAsync("new");
+
+        await DeployAsync(other.AddTo);
+        await CheckAsync("abb", "kept new");
+    }
+
+    private static (long, long, long, long) Counts(CopyReport report, long chosen) =>
+        (report.Copied, chosen, report.Failed, report.Reminders);
+
+    private async Task<InProcessTestCluster> StartAsync(int silos)
+    {
+        _cluster = SharedCluster.Build(silos, silo => _deployment(silo.UseTransactions()), _ => { });
+        await _cluster.DeployAsync();
+        return _cluster;
+    }
+
+    private async Task DeployAsync(Action<ISiloBuilder>? providers = null, Action<ISiloBuilder>? move = null)
+    {
+        _deployment = providers + move ?? (_ => { });
+        await _cluster.RestartSiloAsync(_cluster.Silos[0]);
+        if (move is not null) await Wait.UntilAsync(() => Move.HasBegunAsync());
+    }
+
+    private Task WriteAsync(INoteGrain note, string? text) => note.Write(_expected[note.GetGrainId()] = text);
+
+    private Task<string?> RemindAsync(string name) => Reminders.UpsertRow(new ReminderEntry
+    {
+        GrainId = Reminded,
+        ReminderName = name,
+        StartAt = DateTime.UtcNow.AddDays(20),
+        Period = TimeSpan.FromDays(1),
+    });
+
+    private async Task ForgetAsync(string name) =>
+        Assert.True(await Reminders.RemoveRow(Reminded, name, (await Reminders.ReadRow(Reminded, name))!.ETag!));
+
+    private async Task CheckAsync()
+    {
+        foreach ((GrainId grain, string? text) in _expected)
+            Assert.Equal((grain, text), (grain, await Grains.GetGrain<INoteGrain>(grain).Read()));
+    }
+
+    private async Task CheckAsync(string transactional, string reminders)
+    {
+        await CheckAsync();
+        Assert.Equal(transactional, await Grains.GetGrain<ITransactionalNote>("t").Append("b"));
+        Assert.Equal(reminders, string.Join(' ',
+            (await Reminders.ReadRows(Reminded)).Reminders.Select(entry => entry.ReminderName).Order()));
+    }
+}

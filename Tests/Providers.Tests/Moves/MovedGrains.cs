@@ -1,0 +1,97 @@
+using Orleans.Transactions.Abstractions;
+
+namespace Orleans.Raft.Providers.Tests;
+
+[GenerateSerializer]
+public sealed class Note
+{
+    [Id(0)]
+    public string Text { get; set; } = "";
+}
+
+[GenerateSerializer]
+public sealed class OtherNote
+{
+    [Id(0)]
+    public string Text { get; set; } = "";
+}
+
+public interface INoteGrain : IGrain
+{
+    /// <summary>Reads the state from its storage; null if there is none.</summary>
+    Task<string?> Read();
+
+    /// <summary>Null clears the state.</summary>
+    Task Write(string? text);
+}
+
+public interface IGuidNote : INoteGrain, IGrainWithGuidKey;
+
+public interface IGuidCompoundNote : INoteGrain, IGrainWithGuidCompoundKey;
+
+public interface IIntegerNote : INoteGrain, IGrainWithIntegerKey;
+
+public interface IIntegerCompoundNote : INoteGrain, IGrainWithIntegerCompoundKey;
+
+public interface IStringNote : INoteGrain, IGrainWithStringKey;
+
+public abstract class NoteGrain(IPersistentState<Note> state) : Grain, INoteGrain
+{
+    public async Task<string?> Read()
+    {
+        await state.ReadStateAsync();
+        return state.RecordExists ? state.State.Text : null;
+    }
+
+    public Task Write(string? text)
+    {
+        if (text is null) return state.ClearStateAsync();
+        state.State.Text = text;
+        return state.WriteStateAsync();
+    }
+}
+
+public sealed class GuidNote([PersistentState("guid")] IPersistentState<Note> state) : NoteGrain(state), IGuidNote;
+
+public sealed class GuidCompoundNote([PersistentState("guid+")] IPersistentState<Note> state)
+    : NoteGrain(state), IGuidCompoundNote;
+
+public sealed class IntegerNote([PersistentState("integer")] IPersistentState<Note> state)
+    : NoteGrain(state), IIntegerNote;
+
+/// <summary>Shares its state's name with <see cref="OldStyleNote"/>.</summary>
+public sealed class IntegerCompoundNote([PersistentState("state")] IPersistentState<Note> state)
+    : NoteGrain(state), IIntegerCompoundNote;
+
+public sealed class StringNote([PersistentState("a/string")] IPersistentState<Note> state)
+    : NoteGrain(state), IStringNote;
+
+public interface IOldStyleNote : INoteGrain, IGrainWithIntegerKey;
+
+public sealed class OldStyleNote : Grain<OtherNote>, IOldStyleNote
+{
+    public async Task<string?> Read()
+    {
+        await ReadStateAsync();
+        return State.Text is "" ? null : State.Text;
+    }
+
+    public Task Write(string? text)
+    {
+        State.Text = text ?? "";
+        return text is null ? ClearStateAsync() : WriteStateAsync();
+    }
+}
+
+public interface ITransactionalNote : IGrainWithStringKey
+{
+    /// <summary>Returns the text afterwards.</summary>
+    [Transaction(TransactionOption.Create)]
+    Task<string> Append(string text);
+}
+
+public sealed class TransactionalNote([TransactionalState("kept")] ITransactionalState<Note> state)
+    : Grain, ITransactionalNote
+{
+    public Task<string> Append(string text) => state.PerformUpdate(note => note.Text += text);
+}
