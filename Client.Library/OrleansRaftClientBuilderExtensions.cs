@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 
@@ -32,6 +34,9 @@ public static class OrleansRaftClientBuilderExtensions
             provider.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value.Client,
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))));
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
+        services.AddSingleton<IGrainStates>(provider => new GrainStates(
+            new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()), provider.GetRequiredService<IGrainFactory>()));
+        services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

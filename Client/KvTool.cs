@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Npgsql;
 using Orleans.Configuration;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Shell;
@@ -59,7 +60,10 @@ internal static class KvTool
             return BadStart;
         }
         var session = new ShellSession(host.Services.GetRequiredService<IKeyValueStore>(),
-            host.Services.GetRequiredService<IClusterAdministration>(), faults: null, nodes: null, new ShellOptions());
+            host.Services.GetRequiredService<IClusterAdministration>(), faults: null, nodes: null, new ShellOptions())
+        {
+            States = host.Services.GetRequiredService<IStateEditor>(),
+        };
         int code = request.Command.Count > 0
             ? await session.ExecuteAsync(request.Command, cancellationToken: cancellationToken)
             : await session.RunAsync(cancellationToken);

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
@@ -49,7 +48,7 @@ public static class OrleansRaftMigrationExtensions
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainStorage)
             && name.Equals(service.ServiceKey)) is not { } other) return;
         // A cleared state keeps a row, so that reads do not fall through to its old value.
-        services.AddStateOptions<OrleansRaftGrainStorageOptions>(name, options => options.DeleteStateOnClear = false);
+        services.AddStateStore(name, options => options.DeleteStateOnClear = false);
         services.AddKeyedSingleton(name, (provider, _) =>
         {
             var storage = (IGrainStorage)(other.KeyedImplementationInstance

@@ -1,3 +1,4 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Spectre.Console;
 
@@ -12,6 +13,9 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
     INodeControl? nodes, ShellOptions options)
 {
     private readonly ShellOptions _options = Validated(options);
+
+    /// <summary>Null if there are no silos to ask.</summary>
+    internal IStateEditor? States { get; init; }
 
     private static bool IsOnTerminal => !Console.IsInputRedirected && !Console.IsOutputRedirected;
 
@@ -124,6 +128,6 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         : throw new ShellException("LineTooLong",
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
-    private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) =>
-        new(new ShellContext(store, administration, faults, nodes, _options, output) { TakeInput = takeInput });
+    private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) => new(
+        new ShellContext(store, administration, faults, nodes, _options, output) { TakeInput = takeInput, States = States });
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -30,6 +31,33 @@ internal static class ProviderKeys
             ? part
             : $"{part.AsSpan(0, KeptLength)}={Convert.ToHexStringLower(SHA256.HashData(Encode(part)))}";
     }
+
+    /// <summary>Grain ids are bytes, which need not be valid UTF-8.</summary>
+    public static string Part(ReadOnlySpan<byte> id) => Part(Encoding.Latin1.GetString(id));
+
+    /// <summary>Whether a part is the start of a long string and its hash.</summary>
+    public static bool IsShortened(string part) =>
+        part.Length == KeptLength + 1 + (2 * SHA256.HashSizeInBytes) && part[KeptLength] == '=';
+
+    /// <summary>The string that a part was made from; null if the part is shortened or malformed.</summary>
+    public static string? TextOf(string part)
+    {
+        if (!part.AsSpan().ContainsAnyExcept(Plain)) return part;
+        var text = new StringBuilder();
+        for (ReadOnlySpan<char> rest = part; !rest.IsEmpty;)
+        {
+            (int start, int end) = rest is ['%', 'u', ..] ? (2, 6) : rest[0] == '%' ? (1, 3) : (0, 1);
+            ushort code = rest[0];
+            if (start > 0 && (rest.Length < end
+                || !ushort.TryParse(rest[start..end], NumberStyles.AllowHexSpecifier, null, out code))) return null;
+            text.Append((char)code);
+            rest = rest[end..];
+        }
+        return Part(text.ToString()) == part ? text.ToString() : null;
+    }
+
+    /// <summary>Like <see cref="TextOf"/>, for a part of a grain's id.</summary>
+    public static byte[]? BytesOf(string part) => TextOf(part) is { } text ? Encoding.Latin1.GetBytes(text) : null;
 
     public static byte[] Encode(string key) => Encoding.ASCII.GetBytes(key);
 

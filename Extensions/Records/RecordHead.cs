@@ -25,7 +25,10 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
     /// <summary>A copy of a row with another stamp. It has the same size.</summary>
     public static byte[] Restamp(ReadOnlySpan<byte> row, long stamp) => Encode(row[0], row[HeaderBytes..], stamp);
 
-    public static long StampOf(ReadOnlySpan<byte> row) => BinaryPrimitives.ReadInt64LittleEndian(row[1..]);
+    public static bool HasChunks(ReadOnlySpan<byte> row) => row is [ChunkedKind, ..];
+
+    public static long StampOf(ReadOnlySpan<byte> row) =>
+        row.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt64LittleEndian(row[1..]);
 
     public static RecordHead Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
         (row.Length < HeaderBytes ? 0 : row.Span[0]) switch

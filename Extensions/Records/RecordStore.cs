@@ -75,11 +75,13 @@ internal sealed class RecordStore(IKeyValueStore store)
     /// <param name="stamp">Must be new. Otherwise an earlier writer that got no answer would take this row for its own
     /// write, and go on with the new version.</param>
     /// <returns>The record with its new version; null if it has changed since it was read.</returns>
-    public async Task<StoredRecord?> FenceAsync(byte[] key, StoredRecord? read, long stamp, CancellationToken token)
+    public async Task<StoredRecord?> FenceAsync(
+        byte[] key, StoredRecord? read, long stamp, CancellationToken token, Action<StoreTransaction>? also = null)
     {
         byte[] head = read is null ? RecordHead.Cleared(stamp) : RecordHead.Restamp(read.Head.Value.Span, stamp);
         RecordVersion old = read?.Version ?? default;
         StoreTransaction fence = store.Transaction().RequireVersion(key, old.Number).Put(key, head).UseReserve();
+        also?.Invoke(fence);
         if (await CommitAsync(fence, key, head, token) is not { Committed: true, Versions: [long version] })
             return null;
         return new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null));
@@ -89,8 +91,8 @@ internal sealed class RecordStore(IKeyValueStore store)
     /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
     /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
     public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token,
-        Action<StoreTransaction>? also = null) => ReplaceHeadAsync(
-        key, delete ? null : RecordHead.Cleared(), chunks: null, expected, useReserve: true, also, token);
+        Action<StoreTransaction>? also = null, long? stamp = null) => ReplaceHeadAsync(
+        key, delete ? null : RecordHead.Cleared(stamp), chunks: null, expected, useReserve: true, also, token);
 
     /// <summary>
     /// Writes a record regardless of its version. The marker row of its chunks is kept, so the sweep removes the chunks

@@ -18,13 +18,13 @@ public sealed class CopyOptions
     /// </summary>
     public Func<UnclearState, IEnumerable<GrainId>?>? Choose { get; init; }
 
-    internal List<KnownState.Declaration> MoreStates { get; } = [];
+    internal List<(Type Grain, Type State, string Name)> MoreStates { get; } = [];
 
     /// <summary>Names a state that no constructor or base class shows, or one of a generic grain class.</summary>
     public CopyOptions AddState<TGrainClass, TState>(string stateName) where TGrainClass : class
     {
         ArgumentNullException.ThrowIfNull(stateName);
-        MoreStates.Add(new(typeof(TGrainClass), typeof(TState), stateName, Provider: null));
+        MoreStates.Add((typeof(TGrainClass), typeof(TState), stateName));
         return this;
     }
 }

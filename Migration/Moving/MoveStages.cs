@@ -40,8 +40,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public string Prefix { get; } = ProviderKeys.Prefix("moves", services.GetCluster().ServiceId, name);
 
-    /// <summary>The keys of the provider's states in the store.</summary>
-    public GrainKeys States { get; } = new("state", services.GetCluster().ServiceId, name);
+    /// <summary>The provider's states in the store.</summary>
+    public StateFilter States { get; } = new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
 
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
@@ -107,7 +107,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     private async Task<MoveStage> CreateAsync(CancellationToken token)
     {
         bool hasStates = direction == MoveDirection.In
-            && await Store.ScanAsync(States.All, new ScanOptions { Limit = 1 }, token).AnyAsync(token);
+            && await new StateBrowser(Store).ListAsync(States, keysOnly: true, token: token).AnyAsync(token);
         if (!hasStates)
         {
             await AdvanceAsync(null, direction == MoveDirection.In ? MoveStage.Prepared : MoveStage.Finished, token);
@@ -116,7 +116,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         {
             throw new InvalidOperationException($"The store has states of the grain storage '{name}' already, which "
                 + "would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. If not, "
-                + $"delete the keys that begin with '{ProviderKeys.Describe(States.All.Start)}'.");
+                + "begin with a new store.");
         }
         return await ReadAsync(token);
     }

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using Orleans.Storage;
@@ -16,12 +15,12 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
     // The states whose ETag is one of the other provider.
     private readonly ConditionalWeakTable<object, object?> _fromOther = [];
 
-    public StatePairs Pairs => field ??= new(services.GetRequiredService<RecordStore>(), _stages, Options, other);
+    public StatePairs Pairs => field ??= new(States, _stages, other);
 
-    private OrleansRaftGrainStorageOptions Options => services.GetOptionsByName<OrleansRaftGrainStorageOptions>(name);
+    private StateStore States => services.GetRequiredKeyedService<StateStore>(name);
 
     private RaftGrainStorage Own => LazyInitializer.EnsureInitialized(
-        ref field, () => ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, _stages.States, Options));
+        ref field, () => ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, States));
 
     public void Participate(ISiloLifecycle lifecycle) =>
         (other as ILifecycleParticipant<ISiloLifecycle>)?.Participate(lifecycle);

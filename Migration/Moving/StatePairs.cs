@@ -1,4 +1,3 @@
-using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using Orleans.Storage;
@@ -19,16 +18,15 @@ internal enum PairOutcome
 }
 
 /// <summary>Compares and copies single states between the store and the other provider.</summary>
-internal sealed class StatePairs(
-    RecordStore records, MoveStages stages, OrleansRaftGrainStorageOptions options, IGrainStorage other)
+internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainStorage other)
 {
-    /// <summary>Marks a row that holds an import. Any later write gives it another stamp.</summary>
-    private const long ImportStamp = -0x496D706F72746564;
+    /// <summary>The stamp of an import, without its last 16 bits. Any later write gives the row another.</summary>
+    private const long ImportMark = -0x496D706F7274;
 
     private const int MostAttempts = 10;
 
     public async Task<bool> HasRowAsync(StateRecord state, CancellationToken token) =>
-        (await records.VersionOfAsync(KeyOf(state), token)).Number != 0;
+        await states.ReadAsync(state, token) is not null;
 
     /// <summary>Makes the store's state equal to the other provider's, unless it is newer.</summary>
     /// <param name="writes">If false, only compares.</param>
@@ -36,22 +34,20 @@ internal sealed class StatePairs(
     public async Task<(PairOutcome Outcome, RecordVersion Version, string? OtherETag)> ImportAsync<T>(
         StateRecord state, bool writes, CancellationToken token)
     {
-        byte[] key = KeyOf(state);
         while (true)
         {
-            StoredRecord? own = await records.ReadAsync(key, token);
+            StoredRecord? own = await states.ReadAsync(state, token);
             RecordVersion version = own?.Version ?? default;
-            if (own is not null && RecordHead.StampOf(own.Head.Value.Span) != ImportStamp)
+            if (own is not null && RecordHead.StampOf(own.Head.Value.Span) >> 16 != ImportMark)
                 return (PairOutcome.Newer, version, null);
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
             if (AreEqual(state, own, theirs))
                 return (theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing, version, theirs.ETag);
             if (!writes) return (PairOutcome.Different, version, theirs.ETag);
 
-            RecordWrite write = theirs.RecordExists
-                ? await records.WriteAsync(
-                    key, state.Serialize(theirs.State, options), version, token, ImportStamp, also: stages.RequireMoving)
-                : await records.ClearAsync(key, version, delete: false, token, stages.RequireMoving);
+            StateChange import = theirs.RecordExists ? states.Write(state, theirs.State) : states.Clear<T>();
+            RecordWrite write = await states.ChangeAsync<T>(state, version,
+                import with { Stamp = (ImportMark << 16) | (import.Stamp & 0xffff), Require = stages.RequireMoving }, token);
             if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);
             if (write.Refusal is not null) return (PairOutcome.Newer, version, null);
         }
@@ -65,14 +61,14 @@ internal sealed class StatePairs(
         {
             // In this order, the other provider's ETag refuses an export that a newer one has overtaken.
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
-            if (await records.ReadAsync(KeyOf(state), token) is not { } own) return PairOutcome.Missing;
+            if (await states.ReadAsync(state, token) is not { } own) return PairOutcome.Missing;
             if (AreEqual(state, own, theirs)) return theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing;
             if (!writes) return PairOutcome.Different;
             try
             {
                 if (own.Value is { } bytes)
                 {
-                    theirs.State = state.Deserialize<T>(bytes, options)!;
+                    theirs.State = state.Deserialize<T>(bytes, states.Options)!;
                     await other.WriteStateAsync(state.Name, state.Grain, theirs, token);
                 }
                 else
@@ -88,8 +84,6 @@ internal sealed class StatePairs(
         }
     }
 
-    private byte[] KeyOf(StateRecord state) => stages.States.Of(state.Grain, state.Name);
-
     private async Task<GrainState<T>> ReadOtherAsync<T>(StateRecord state, CancellationToken token)
     {
         var theirs = new GrainState<T>();
@@ -99,7 +93,7 @@ internal sealed class StatePairs(
 
     /// <summary>The providers may have different serializers, so both states are read, and written with one.</summary>
     private bool AreEqual<T>(StateRecord state, StoredRecord? own, GrainState<T> theirs) => own?.Value is { } bytes
-        ? theirs.RecordExists && state.Serialize(state.Deserialize<T>(bytes, options), options).Span
-            .SequenceEqual(state.Serialize(theirs.State, options).Span)
+        ? theirs.RecordExists && state.Serialize(state.Deserialize<T>(bytes, states.Options), states.Options).Span
+            .SequenceEqual(state.Serialize(theirs.State, states.Options).Span)
         : !theirs.RecordExists;
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -19,14 +18,11 @@ internal sealed class GrainKeys(params string[] scope)
     public byte[] Of(GrainId grain, string name = "")
     {
         ArgumentNullException.ThrowIfNull(name);
-        return ProviderKeys.Encode($"{_prefix}{grain.GetUniformHashCode():x8}/{Part(grain.Type.AsSpan())}/"
-            + $"{Part(grain.Key.AsSpan())}/{ProviderKeys.Part(name)}");
+        return ProviderKeys.Encode($"{_prefix}{grain.GetUniformHashCode():x8}/"
+            + $"{ProviderKeys.Part(grain.Type.AsSpan())}/{ProviderKeys.Part(grain.Key.AsSpan())}/{ProviderKeys.Part(name)}");
     }
 
     /// <summary>The rows of all grains with a hash from <paramref name="first"/> to <paramref name="last"/>.</summary>
     public KeyRange Between(uint first, uint last) =>
         new(ProviderKeys.Encode($"{_prefix}{first:x8}/"), KeyRange.Prefix($"{_prefix}{last:x8}/").End);
-
-    // Ids are bytes, which need not be valid UTF-8.
-    private static string Part(ReadOnlySpan<byte> id) => ProviderKeys.Part(Encoding.Latin1.GetString(id));
 }

@@ -6,24 +6,22 @@ namespace Orleans.Raft.Server;
 /// hold only a shortened one.</summary>
 internal static class GrainRows
 {
-    public static byte[] Encode(ReminderEntry reminder, string etag) => RowFormat.Write(writer =>
-    {
-        Write(writer, reminder.GrainId);
-        writer.Write(reminder.ReminderName);
-        writer.Write(reminder.StartAt.ToBinary());
-        writer.Write(reminder.Period.Ticks);
-        writer.Write(etag);
-    });
+    public static byte[] Encode(ReminderEntry reminder, string etag) => new ReminderRow(
+        reminder.GrainId.Type.AsSpan().ToArray(), reminder.GrainId.Key.AsSpan().ToArray(), reminder.ReminderName,
+        reminder.StartAt, reminder.Period, etag).Encode();
 
-    public static ReminderEntry DecodeReminder(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
-        RowFormat.Read(key, row, static reader => new ReminderEntry
+    public static ReminderEntry DecodeReminder(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row)
+    {
+        var reminder = ReminderRow.Decode(key, row);
+        return new ReminderEntry
         {
-            GrainId = ReadGrainId(reader),
-            ReminderName = reader.ReadString(),
-            StartAt = DateTime.FromBinary(reader.ReadInt64()),
-            Period = TimeSpan.FromTicks(reader.ReadInt64()),
-            ETag = reader.ReadString(),
-        });
+            GrainId = new(new GrainType(reminder.GrainType), new IdSpan(reminder.GrainKey)),
+            ReminderName = reminder.Name,
+            StartAt = reminder.StartAt,
+            Period = reminder.Period,
+            ETag = reminder.ETag,
+        };
+    }
 
     public static byte[] Encode(GrainAddress address)
     {

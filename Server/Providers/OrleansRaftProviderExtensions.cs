@@ -34,10 +34,9 @@ public static class OrleansRaftProviderExtensions
     public static ISiloBuilder AddOrleansRaftGrainStorage(
         this ISiloBuilder builder, string name, Action<OrleansRaftGrainStorageOptions>? configure = null)
     {
-        ProviderServices.RequireStore(builder).AddStateOptions(name, configure);
-        builder.Services.AddGrainStorage(name, (services, _) => ActivatorUtilities.CreateInstance<RaftGrainStorage>(
-            services, new GrainKeys("state", services.GetCluster().ServiceId, name),
-            services.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
+        ProviderServices.RequireStore(builder).AddStateStore(name, configure);
+        builder.Services.AddGrainStorage(name, (services, _) =>
+            ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, services.GetRequiredKeyedService<StateStore>(name)));
         return builder;
     }
 

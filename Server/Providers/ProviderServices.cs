@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Orleans.LeaseProviders;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -27,10 +28,25 @@ internal static class ProviderServices
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));
         builder.Services.TryAddSingleton(services => new RecordStore(services.GetStore()));
         builder.Services.TryAddSingleton<OwnDeath>();
+        builder.Services.TryAddSingleton<SiloStates>();
+        builder.Services.TryAddSingleton<SiloStateCalls>();
+        builder.Services.TryAddSingleton<IGrainStates>(services =>
+            new GrainStates(services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
         builder.Services.TryAddSingleton<ILeaseProvider>(
             services => new RaftLeaseProvider(new(services.GetStore), services.GetCluster().ServiceId));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
         return builder.Services.AddHostedService<ChunkSweeper>();
+    }
+
+    /// <summary>Adds what a grain storage needs, beside the storage itself.</summary>
+    public static void AddStateStore(
+        this IServiceCollection services, string name, Action<OrleansRaftGrainStorageOptions>? configure)
+    {
+        services.AddStateOptions(name, configure);
+        services.TryAddKeyedSingleton(ProviderKeys.Part(name), new GrainStorageName(name));
+        services.TryAddKeyedSingleton(name, (provider, _) => new StateStore(provider.GetRequiredService<SiloStates>(),
+            name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
+        services.AddHostedService<StateWorker>();
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -9,8 +8,8 @@ using Orleans.Transactions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each grain state as a record. The ETag is the record's version.</summary>
-internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, OrleansRaftGrainStorageOptions options,
-    IActivatorProvider activators, IGrainContextAccessor contexts, OwnDeath death) : IGrainStorage
+internal sealed class RaftGrainStorage(
+    StateStore states, IActivatorProvider activators, IGrainContextAccessor contexts, OwnDeath death) : IGrainStorage
 {
     // Orleans passes the same IGrainState object in all calls for one state of one activation.
     private readonly ConditionalWeakTable<object, OwnedState> _owners = [];
@@ -25,10 +24,10 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
         StoredRecord? record = owned is not null
             ? await owned.Owner.LoadAsync(cancellationToken)
-            : await records.ReadAsync(keys.Of(grainId, stateName), cancellationToken);
+            : await states.ReadAsync(state, cancellationToken);
         OutboxOf(grainId)?.Discard(grainState, grainState.State);
         grainState.State =
-            record?.Value is { } bytes ? state.Deserialize<T>(bytes, options) ?? Create<T>() : Create<T>();
+            record?.Value is { } bytes ? state.Deserialize<T>(bytes, states.Options) ?? Create<T>() : Create<T>();
         grainState.ETag = record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
         owned?.LastSequenceId = Kind<T>.LastSequenceId!(grainState.State);
@@ -41,24 +40,17 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var state = new StateRecord(grainId, stateName);
-        string? expected = grainState.ETag;
-        ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, options);
-        var version = RecordVersion.Parse(expected);
-        IStagedEvents? events = null;
-        RecordWrite write;
         if (Kind<T>.LastSequenceId is { } last)
         {
-            write = await Own(grainState, state).WriteAsync(bytes, version, last(grainState.State!), cancellationToken);
+            string? expected = grainState.ETag;
+            RecordWrite write = await Own(grainState, state).WriteAsync(state.Serialize(grainState.State, states.Options),
+                RecordVersion.Parse(expected), last(grainState.State!), cancellationToken);
+            grainState.ETag = state.ETagAfter(write, expected);
         }
         else
         {
-            byte[] key = keys.Of(grainId, stateName);
-            events = OutboxOf(grainId)?.EventsOf(grainState, grainState.State);
-            write = await records.WriteAsync(key, bytes, version, cancellationToken,
-                also: events is null ? null : await events.PrepareAsync(key, version.Number, cancellationToken));
+            await ChangeAsync(state, grainState, states.Write(state, grainState.State), cancellationToken);
         }
-        grainState.ETag = state.ETagAfter(write, expected);
-        events?.NoteCommitted();
         grainState.RecordExists = true;
     }
 
@@ -68,19 +60,35 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
     public async Task ClearStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        string? expected = grainState.ETag;
-        byte[] key = keys.Of(grainId, stateName);
-        var version = RecordVersion.Parse(expected);
-        IStagedEvents? events = OutboxOf(grainId)?.EventsOf(grainState, grainState.State);
-        // With events the row stays. If the answer is lost, only the row can tell that they were stored.
-        RecordWrite write = await records.ClearAsync(key, version, options.DeleteStateOnClear && events is null,
-            cancellationToken, events is null
-                ? null
-                : await events.PrepareAsync(key, version.Number, cancellationToken));
-        grainState.ETag = new StateRecord(grainId, stateName).ETagAfter(write, expected);
-        events?.NoteCommitted();
+        await ChangeAsync(new StateRecord(grainId, stateName), grainState, states.Clear<T>(), cancellationToken);
         grainState.RecordExists = false;
         grainState.State = Create<T>();
+    }
+
+    /// <inheritdoc cref="RaftTransactionalStorageFactory.TryDeleteAsync"/>
+    public async Task<bool> TryDeleteTransactionalAsync<T>(StateRecord state, CancellationToken token)
+        where T : class, new() =>
+        await states.ReadAsync(state, token) is not { Value: { } bytes } stored
+        || (state.Deserialize<TransactionalStateRecord<T>>(bytes, states.Options)
+            is { PendingStates.Count: 0, Metadata.CommitRecords.Count: 0 }
+            && (await states.ChangeAsync<TransactionalStateRecord<T>>(
+                state, stored.Version, new StateChange(null, StateFacts.None) { KeepsRow = true }, token)).Applied);
+
+    private async Task ChangeAsync<T>(
+        StateRecord state, IGrainState<T> grainState, StateChange change, CancellationToken token)
+    {
+        string? expected = grainState.ETag;
+        IStagedEvents? events = OutboxOf(state.Grain)?.EventsOf(grainState, grainState.State);
+        RecordWrite write = await states.ChangeAsync<T>(
+            state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
+        if (!write.Applied && change.Facts.MayExpire && expected is not null
+            && (write.Version.Number == 0 || await states.ReadAsync(state, token) is not { Value: not null }))
+        {
+            throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has expired, or was "
+                + "cleared, since it was read. Nothing was written. Read the state again.", write.Version.ETag, expected);
+        }
+        grainState.ETag = state.ETagAfter(write, expected);
+        events?.NoteCommitted();
     }
 
     private IOutbox? OutboxOf(GrainId grain) =>
@@ -89,7 +97,7 @@ internal sealed class RaftGrainStorage(RecordStore records, GrainKeys keys, Orle
     private T Create<T>() => activators.GetActivator<T>().Create();
 
     private OwnedState Own(object grainState, StateRecord state) => _owners.GetValue(grainState,
-        _ => new(new StateOwner(records, death, state, keys.Of(state.Grain, state.Name), contexts.GrainContext)));
+        _ => new(new StateOwner(states.RowOf(state), death, state, contexts.GrainContext)));
 
     private static long LastSequenceIdOf<TState>(TransactionalStateRecord<TState> record) where TState : class, new() =>
         record.PendingStates is [.., var last] ? last.SequenceId : record.CommittedSequenceId;

@@ -17,8 +17,17 @@ internal sealed class RaftTransactionalStorageFactory(RecordStore records, Grain
         where TState : class, new()
     {
         byte[] key = keys.Of(state.Grain, state.Name);
-        var owner = new StateOwner(records, death, state, key, activation);
+        var owner = new StateOwner(new FixedRow(records, key), death, state, activation);
         return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer);
+    }
+
+    /// <summary>Empties a state unless a transaction needs it. The row stays, and with it the fence.</summary>
+    public async Task<bool> TryDeleteAsync(StateRecord state, CancellationToken token)
+    {
+        byte[] key = keys.Of(state.Grain, state.Name);
+        return await records.ReadAsync(key, token) is not { Value: { } bytes } stored
+            || (serializer.Deserialize<TransactionalRecord>(bytes) is { Pending: [], Metadata.CommitRecords.Count: 0 }
+                && (await records.ClearAsync(key, stored.Version, delete: false, token)).Applied);
     }
 }
 

@@ -12,7 +12,7 @@ internal sealed partial class ServiceIdCheck(IServiceProvider services, ILogger<
 {
     private const int MaxNamed = 5;
 
-    private static readonly string[] Kinds = ["state", "transactional", "reminders"];
+    private static readonly string[] Kinds = ["grains", "state", "transactional", "reminders"];
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

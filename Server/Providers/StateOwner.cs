@@ -10,8 +10,7 @@ namespace Orleans.Raft.Server;
 /// silo nor from a write of this activation that got no answer. So every load gives the record a new version.
 /// </remarks>
 /// <param name="activation">Is deactivated once another activation has taken the state.</param>
-internal sealed class StateOwner(
-    RecordStore records, OwnDeath death, StateRecord state, byte[] key, IGrainContext? activation)
+internal sealed class StateOwner(IStateRow row, OwnDeath death, StateRecord state, IGrainContext? activation)
 {
     // An earlier activation that still runs can write between the read and the fence.
     private const int MaxAttempts = 20;
@@ -27,12 +26,12 @@ internal sealed class StateOwner(
     {
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            StoredRecord? read = await records.ReadAsync(key, token);
+            StoredRecord? read = await row.ReadAsync(token);
             // A replaced activation must not take the state back. Its successor would go on cancelling the
             // transactions that it does not know, while this one commits them.
             // At the first load, the last writer can be a successor only if this silo has been declared dead.
             if (_hasLoaded ? !IsOwn(read) : read is not null && await death.IsDeclaredAsync(token)) break;
-            if (await records.FenceAsync(key, read, NextStamp(), token) is not { } fenced) continue;
+            if (await row.FenceAsync(read, NextStamp(), token) is not { } fenced) continue;
             if (!_hasLoaded && activation is not null) OwningManager.Guard(activation, state.Name, this);
             _hasLoaded = true;
             return fenced;
@@ -43,7 +42,7 @@ internal sealed class StateOwner(
     /// <summary>Whether no other activation has loaded the state since this one. If one has, this one stops.</summary>
     public async Task<bool> ConfirmAsync(CancellationToken token)
     {
-        if (IsOwn(await records.ReadAsync(key, token))) return true;
+        if (IsOwn(await row.ReadAsync(token))) return true;
         GiveUp(token);
         return false;
     }
@@ -53,7 +52,7 @@ internal sealed class StateOwner(
     /// prepared. A full store takes those.</param>
     public Task<RecordWrite> WriteAsync(
         ReadOnlyMemory<byte> value, RecordVersion expected, bool addsState, CancellationToken token) =>
-        records.WriteAsync(key, value, expected, token, NextStamp(), useReserve: !addsState);
+        row.WriteAsync(value, expected, NextStamp(), useReserve: !addsState, token);
 
     private string GiveUp(CancellationToken token)
     {

@@ -25,6 +25,9 @@ internal static class CallRules
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);
         if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
+        if (contract == typeof(IStatesGrain))
+            return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Put)
+                or nameof(IStatesGrain.TryDeleteTransactional) or nameof(IStatesGrain.Check);
         // Every client reads the manifest, which lists the cluster's grain types.
         if (contract.IsAssignableTo(typeof(ISystemTarget)))
             return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";

@@ -30,12 +30,15 @@ internal sealed class DeleteCommand : ShellCommand
     {
         if (arguments.Count != 1)
         {
-            long count = await context.Store.DeleteRangeAsync(RangeOf(arguments), arguments.Family, cancellationToken);
+            KeyRange range = RangeOf(arguments);
+            context.WarnIfReserved(range.Start);
+            long count = await context.Store.DeleteRangeAsync(range, arguments.Family, cancellationToken);
             context.Output.Line($"({count} rows deleted)");
             return;
         }
         ReadOnlyMemory<byte> key = arguments[0].Bytes;
         ColumnFamily family = arguments.Family;
+        context.WarnIfReserved(key);
         if (arguments.IfVersion is not { } version)
         {
             await context.Store.DeleteAsync(key, family, cancellationToken);

@@ -43,6 +43,7 @@ internal sealed class PutCommand : ShellCommand
         ReadOnlyMemory<byte> value = file is { } word
             ? await ValueFile.ReadAsync(context, word, cancellationToken)
             : arguments[1].Bytes;
+        context.WarnIfReserved(key);
         if (version is null && timeToLive is null)
         {
             await context.Store.PutAsync(key, value, family, cancellationToken);

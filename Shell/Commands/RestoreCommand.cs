@@ -33,49 +33,21 @@ internal sealed class RestoreCommand : ShellCommand
         if (prefix is not null) PrefixRestore.RequireAllowed(prefix.Value);
         else if (arguments.Has("yes")) throw new ShellException("BadOption", "--yes belongs to --prefix");
         string[] paths = [.. Enumerable.Range(0, arguments.Count).Select(i => TransferFile.PathOf(arguments[i]))];
-        using var files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), cancellationToken);
-        using BackupSource? source = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place))
-            ? new BackupSource(place, files.Key)
-            : null;
-        DateTimeOffset? latest = ReadTime(arguments, source);
+        using var backup = new NamedBackup(context, arguments, paths, cancellationToken);
         if (prefix is null)
         {
             await TransferReport.RunAsync(context, "restore", "restored",
-                async progress => await RestoreAsync(context, await OpenAsync(), progress, cancellationToken));
+                async progress => await RestoreAsync(context, await backup.OpenAsync(), progress, cancellationToken));
             return;
         }
-        await RestorePrefixAsync(context, OpenAsync, prefix.Value, arguments.Has("yes"), cancellationToken);
-
-        async Task<BackupFile> OpenAsync() => source is null
-            ? (await files.OpenChainAsync(paths))[0]
-            : await source.OpenLatestAsync(latest, cancellationToken)
-                ?? throw new ShellException("FileNotFound", $"{arguments[0].Quoted} holds no backup");
-    }
-
-    private static DateTimeOffset? ReadTime(CommandArguments arguments, BackupSource? source)
-    {
-        if (arguments.Option("at") is not { } time) return null;
-        if (source is null)
-            throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
-        return BackupTimes.ParseMoment(time.ToText("--at"))
-            ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
+        await RestorePrefixAsync(context, backup, prefix.Value, arguments.Has("yes"), cancellationToken);
     }
 
     private static async Task RestorePrefixAsync(
-        ShellContext context, Func<Task<BackupFile>> openAsync, Word prefix, bool writes, CancellationToken token)
+        ShellContext context, NamedBackup backup, Word prefix, bool writes, CancellationToken token)
     {
-        PrefixRestore restore;
-        long total;
-        try
-        {
-            restore = new PrefixRestore(context.Store, await openAsync(), prefix.Bytes);
-            total = await restore.ShowAsync(context.Output, token);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new ShellException(
-                "FileFailed", $"the backup cannot be read: {failure.Message}; nothing was written");
-        }
+        var restore = new PrefixRestore(context.Store, await NamedBackup.ReadAsync(backup.OpenAsync), prefix.Bytes);
+        long total = await NamedBackup.ReadAsync(() => restore.ShowAsync(context.Output, token));
         if (!writes)
         {
             context.Output.Line("Nothing was written. Add --yes to write these rows.");

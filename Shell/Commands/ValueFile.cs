@@ -1,5 +1,4 @@
 using System.Buffers;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
@@ -12,20 +11,20 @@ internal static class ValueFile
     /// <exception cref="ShellException">The file cannot be read, or is larger than a value of the store may
     /// be.</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
-        ShellContext context, Word word, CancellationToken cancellationToken)
+        ShellContext context, Word word, CancellationToken cancellationToken, int? mostBytes = null)
     {
         string path = TransferFile.PathOf(word);
         Stream[] parts = path == "-"
             ? context.TakeInput?.Invoke() ?? throw new ShellException("BadArgument",
                 "--file - reads standard input, which is your keyboard here; name a file")
             : [await TransferFile.OpenReadAsync(path, cancellationToken)];
-        StoreLimits? limits = await context.Store.GetLimitsAsync(cancellationToken);
+        int limit = mostBytes ?? (await context.Store.GetLimitsAsync(cancellationToken))?.MaxValueBytes ?? int.MaxValue;
         var value = new ArrayBufferWriter<byte>();
         try
         {
             foreach (Stream part in parts)
             {
-                await using (part) await ReadAsync(part, value, limits?.MaxValueBytes ?? int.MaxValue, cancellationToken);
+                await using (part) await ReadAsync(part, value, limit, cancellationToken);
             }
         }
         catch (IOException exception)

@@ -1,5 +1,6 @@
 using System.Text;
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -15,6 +16,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public ShellOptions Options { get; } = options;
 
     public ShellOutput Output { get; } = output;
+
+    /// <summary>Null if there are no silos to ask.</summary>
+    public IStateEditor? States { get; init; }
 
     public bool ExitRequested { get; set; }
 
@@ -34,6 +38,13 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     /// <exception cref="ShellException">The store cannot send requests to individual groups.</exception>
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",
         "this command needs a cluster, and this shell has none; use the kv tool or the embedded host");
+
+    public void WarnIfReserved(ReadOnlyMemory<byte> key)
+    {
+        if (key.Span.StartsWith("~orleans/"u8))
+            Options.Log.WriteLine("Warning: keys below ~orleans/ are reserved for the providers, and a change can break "
+                + "them. The command state changes a grain's state safely.");
+    }
 
     /// <summary>Commits a transaction. Prints <c>OK</c>, or <c>MISMATCH</c> and a description of the first condition that
     /// did not hold.</summary>

@@ -32,7 +32,7 @@ public sealed class LateCommitTests
         StoreTransaction? commitRecord = null;
         store.BeforeCommit = write =>
         {
-            if (!ProviderKeys.Describe(write.Writes[0].Key).Contains("/payer/", StringComparison.Ordinal)) return;
+            if (!ProviderKeys.Describe(write.Writes[0].Key).Contains("/payer", StringComparison.Ordinal)) return;
             (commitRecord, store.Before) = (write, InterceptedStore.DownFrom(1));
             throw new OutcomeUnknownException("The silo is paused.");
         };
@@ -75,8 +75,8 @@ public sealed class LateCommitTests
         await RaftTestCluster.WaitAsync("the owner cancels", () => Task.FromResult(Volatile.Read(ref cancels) == 1));
 
         // This is all that a second activation does before it can commit.
-        await new StateOwner(silo.Get<RecordStore>(), silo.Get<OwnDeath>(),
-            new StateRecord(payer.GetGrainId(), StateName), key, activation: null).LoadAsync(default);
+        await new StateOwner(new FixedRow(silo.Get<RecordStore>(), key), silo.Get<OwnDeath>(),
+            new StateRecord(payer.GetGrainId(), StateName), activation: null).LoadAsync(default);
         await PingAsync();
 
         await WaitUntilGoneAsync(silo, payer);

@@ -80,7 +80,7 @@ public sealed class GrainStorageTests(ProviderCluster cluster)
     {
         await Storage(Binary).WriteStateAsync("€", GrainId.Create("user", "a/é"), new GrainState<int>(1));
         string service = ProviderKeys.Part(cluster.Services.GetCluster().ServiceId);
-        byte[] key = ProviderKeys.Encode($"~orleans/state/{service}/binary/ee426326/user/a%2f%c3%a9/%u20ac");
+        byte[] key = ProviderKeys.Encode($"~orleans/grains/{service}/binary/user/%u20ac/d57/a%2f%c3%a9");
         Assert.NotNull(await cluster.Store.GetAsync(key));
     }
 

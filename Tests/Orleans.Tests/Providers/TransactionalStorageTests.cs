@@ -133,7 +133,8 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         await records.WriteAsync(key, value, default, default);
         StoredRecord before = (await records.ReadAsync(key, default))!;
         OwnDeath death = cluster.Services.GetRequiredService<OwnDeath>();
-        StoredRecord fenced = await new StateOwner(records, death, _state, key, activation: null).LoadAsync(default);
+        StoredRecord fenced =
+            await new StateOwner(new FixedRow(records, key), death, _state, activation: null).LoadAsync(default);
         StoredRecord after = (await records.ReadAsync(key, default))!;
         Assert.Equal((fenced.Version, before.Head.Value.Length), (after.Version, after.Head.Value.Length));
         Assert.NotEqual(before.Head.Value.ToArray(), after.Head.Value.ToArray());

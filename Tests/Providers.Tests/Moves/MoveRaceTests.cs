@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
@@ -15,6 +14,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
 
     private readonly string _name = $"{Guid.NewGuid():N}";
     private readonly SharedCluster _cluster;
+    private readonly StateStore _own;
     private readonly MoveStages _stages;
     private readonly Interrupted _other;
     private readonly MovingGrainStorage _moving;
@@ -22,8 +22,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     public MoveRaceTests(SharedCluster cluster)
     {
         _cluster = cluster;
-        cluster.Silo.GetRequiredService<IOptionsMonitorCache<OrleansRaftGrainStorageOptions>>()
-            .TryAdd(_name, new() { DeleteStateOnClear = false, GrainStorageSerializer = Plain.GrainStorageSerializer });
+        _own = StatesOf(_name, new() { DeleteStateOnClear = false, GrainStorageSerializer = Plain.GrainStorageSerializer });
         _stages = new MoveStages(this, _name, MoveDirection.In);
         _other = new Interrupted(StorageOf($"other-{_name}"));
         _moving = new MovingGrainStorage(this, _name, _other);
@@ -92,7 +91,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [Fact]
     public async Task An_interrupted_copy_goes_on_after_its_last_page_and_reports_what_it_cannot_read()
     {
-        KnownState known = KnownState.FindAll(_cluster.Silo, [new(typeof(StringNote), typeof(Note), "s", null)], _name)[0];
+        KnownState known = KnownState.FindAll(_cluster.Silo, [(typeof(StringNote), typeof(Note), "s")], _name)[0];
         GrainId[] grains = [.. "abc".Select(key => GrainId.Create(known.GrainType, $"{key}"))];
         foreach (GrainId grain in grains[..2]) await _other.WriteStateAsync("s", grain, new GrainState<Note>(new()));
         await _other.WriteStateAsync("s", grains[2], new GrainState<int[]>([1]));
@@ -112,31 +111,29 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     }
 
     [Fact]
-    public void Any_key_is_read_back_from_the_store_and_from_Redis_and_no_damaged_one_throws()
+    public void Any_key_is_read_back_from_Redis_and_no_damaged_one_throws()
     {
         KnownState[] known = KnownState.FindAll(_cluster.Silo, [], "Default");
         KnownState note = Array.Find(known, state => state.Declared.GrainClass == typeof(StringNote))!;
-        var (keys, byParts) = (new GrainKeys("state"), StoreSource.ByKeyParts(known));
         for (int seed = 0; seed < 2000; seed++)
         {
             var random = new Random(seed);
             byte[] id = random.GetItems<byte>([.. "/%=+u0aF"u8, 0, 0xc3, 0xff], random.Next(1, 40));
             var grain = GrainId.Create(note.GrainType, new IdSpan(id));
-            string own = Extensions.ProviderKeys.Describe(keys.Of(grain, note.Name).AsMemory(keys.All.Start.Length));
             byte[] redis = [.. note.GrainType.AsSpan(), (byte)'/', .. id, .. "/a/string"u8];
-            Assert.Equal((seed, grain), (seed, Assert.Single(StoreSource.Describe(own, byParts).Candidates).Grain));
             Assert.Equal((seed, grain), (seed, Assert.Single(RedisSource.Describe(redis, known).Candidates).Grain));
-            StoreSource.Describe(own.Remove(random.Next(own.Length), 1), byParts);
             RedisSource.Describe(redis.AsSpan(0, random.Next(redis.Length)), known);
-            PostgreSqlSource.Describe("", known, random.Next(2), random.Next(2), seed % 3 == 0 ? null : own[..(seed % 9)], id);
+            PostgreSqlSource.Describe("", known, random.Next(2), random.Next(2), seed % 3 == 0 ? null : $"{seed}", id);
         }
     }
 
     public object? GetService(Type serviceType) => _cluster.Silo.GetService(serviceType);
 
-    public object? GetKeyedService(Type serviceType, object? serviceKey) => _stages;
+    public object? GetKeyedService(Type serviceType, object? serviceKey) =>
+        GetRequiredKeyedService(serviceType, serviceKey);
 
-    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) => _stages;
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+        serviceType == typeof(StateStore) ? _own : _stages;
 
     private static async Task<GrainState<Note>> ReadAsync(IGrainStorage storage)
     {
@@ -154,8 +151,11 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         return text is null ? storage.ClearStateAsync("s", Grain, state) : storage.WriteStateAsync("s", Grain, state);
     }
 
-    private RaftGrainStorage StorageOf(string name) => ActivatorUtilities.CreateInstance<RaftGrainStorage>(
-        _cluster.Silo, new GrainKeys("state", _cluster.Cluster.Options.ServiceId, name), Plain);
+    private StateStore StatesOf(string name, OrleansRaftGrainStorageOptions options) =>
+        new(_cluster.Silo.GetRequiredService<SiloStates>(), name, options);
+
+    private RaftGrainStorage StorageOf(string name) =>
+        ActivatorUtilities.CreateInstance<RaftGrainStorage>(_cluster.Silo, StatesOf(name, Plain));
 
     /// <summary>Runs each step that it is given once.</summary>
     private sealed class Interrupted(IGrainStorage storage) : IGrainStorage

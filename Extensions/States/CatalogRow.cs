@@ -1,0 +1,94 @@
+using System.Globalization;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Reads and changes one service's <see cref="IndexCatalog"/>, and remembers the latest that it has seen.
+/// </summary>
+internal sealed class CatalogRow(IKeyValueStore store, string service)
+{
+    private const int GuardsPerWrite = 512;
+
+    private readonly byte[] _key = IndexCatalog.KeyOf(service);
+    private readonly Lock _lock = new();
+    private volatile Seen _seen = new(IndexCatalog.Empty, 0);
+
+    /// <summary>The catalog, or an earlier one.</summary>
+    public IndexCatalog Known => _seen.Catalog;
+
+    /// <summary>The content of a kind's guards for a catalog; null if it has never had an index.</summary>
+    public static byte[]? GuardOf(IndexCatalog catalog, StateKind kind)
+    {
+        if (catalog.Kinds.Length == 0) return null;
+        string prefix = kind.Prefix;
+        return Array.Find(catalog.Kinds, guarded => guarded.Prefix == prefix) is { } found
+            ? ProviderKeys.Encode(found.Epoch.ToString(CultureInfo.InvariantCulture))
+            : null;
+    }
+
+    public async Task<IndexCatalog> ReadAsync(CancellationToken token, Consistency consistency = default) =>
+        (await SeeAsync(consistency, token)).Catalog;
+
+    /// <param name="change">Returns its argument to change nothing. It may be called several times.</param>
+    public async Task<IndexCatalog> ChangeAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
+    {
+        while (true)
+        {
+            Seen seen = await SeeAsync(default, token);
+            IndexCatalog next = change(seen.Catalog);
+            if (ReferenceEquals(next, seen.Catalog)) return next;
+            if (await store.Transaction().RequireVersion(_key, seen.Version).Put(_key, next.Encode()).UseReserve()
+                .CommitAsync(token) is { Committed: true, Versions: [long version] })
+                return Note(new Seen(next, version)).Catalog;
+        }
+    }
+
+    /// <summary>Writes the guards that are due, and then deletes dropped indexes. Any silos may do that at once.
+    /// </summary>
+    public async Task<IndexCatalog> KeepUpAsync(CancellationToken token)
+    {
+        while (true)
+        {
+            Seen seen = await SeeAsync(default, token);
+            if (!seen.Catalog.NeedsUpkeep) return seen.Catalog;
+            if (Array.Find(seen.Catalog.Kinds, kind => !kind.AreGuardsWritten) is { } due)
+            {
+                if (!await TryWriteGuardsAsync(seen, StateKind.Parse(due.Prefix), token)) continue;
+                await ChangeAsync(catalog => catalog with
+                {
+                    Kinds = Array.ConvertAll(catalog.Kinds, kind => kind == due ? due with { AreGuardsWritten = true } : kind),
+                }, token);
+                continue;
+            }
+            long id = seen.Catalog.Dropped[0];
+            await store.DeleteRangeAsync(KeyRange.Prefix(StoredIndex.PrefixOf(service, id)), default, token);
+            await ChangeAsync(catalog => catalog with { Dropped = [.. catalog.Dropped.Except([id])] }, token);
+        }
+    }
+
+    private async Task<bool> TryWriteGuardsAsync(Seen seen, StateKind kind, CancellationToken token)
+    {
+        byte[] guard = GuardOf(seen.Catalog, kind)!;
+        foreach (int[] buckets in Enumerable.Range(0, StateKind.Buckets).Chunk(GuardsPerWrite))
+        {
+            // Without this condition, a slow silo could give the guards an earlier epoch again.
+            StoreTransaction write = store.Transaction().RequireVersion(_key, seen.Version);
+            foreach (int bucket in buckets) write.Put(kind.GuardKey(bucket), guard);
+            if (!(await write.CommitAsync(token)).Committed) return false;
+        }
+        return true;
+    }
+
+    private async Task<Seen> SeeAsync(Consistency consistency, CancellationToken token) =>
+        await store.ReadAsync(_key, new ReadOptions(Consistency: consistency), token) is { } row
+            && row.Version > _seen.Version
+            ? Note(new Seen(IndexCatalog.Decode(_key, row.Value), row.Version))
+            : _seen;
+
+    private Seen Note(Seen seen)
+    {
+        lock (_lock) return _seen = seen.Version > _seen.Version ? seen : _seen;
+    }
+
+    private sealed record Seen(IndexCatalog Catalog, long Version);
+}

@@ -1,0 +1,146 @@
+using System.Security.Cryptography;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>What silos must agree on about an index.</summary>
+/// <param name="Class">The class of the states.</param>
+internal sealed record IndexShape(string Class, string Name, bool IsUnique);
+
+/// <summary>These numbers are stored.</summary>
+internal enum IndexStage : byte
+{
+    Building,
+    Ready,
+
+    /// <summary>The build has met duplicates, or states that it could not read.</summary>
+    Failed,
+}
+
+/// <summary>One index in the catalog.</summary>
+/// <param name="Id">Never used again, not even for the same index after a rebuild.</param>
+/// <param name="Kinds">The prefixes of the kinds of states that it covers, in order.</param>
+internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
+{
+    /// <summary>A longer value is cut, and told from others by its hash.</summary>
+    public const int MostKeyedBytes = 512;
+
+    public IndexStage Stage { get; init; }
+
+    /// <summary>The key of the last state that the build has visited.</summary>
+    public string After { get; init; } = "";
+
+    public long Visited { get; init; }
+
+    public long ProblemCount { get; init; }
+
+    /// <summary>The first few problems.</summary>
+    public string[] Problems { get; init; } = [];
+
+    public static string PrefixOf(string service, long id) => $"{ProviderKeys.Root}indexes/{service}/{id}/";
+
+    /// <summary>The start of the entries' keys. Each entry holds the key of its state.</summary>
+    public byte[] Entries(string service) => ProviderKeys.Encode($"{PrefixOf(service, Id)}entries/");
+
+    /// <summary>The start of the keys that mark states whose entries may be out of date.</summary>
+    public string Marks(string service) => $"{PrefixOf(service, Id)}marks/";
+
+    public byte[] MarkKey(StateAddress state) =>
+        ProviderKeys.Encode(Marks(state.Kind.Service) + state.Path[StateKind.Root.Length..]);
+
+    /// <summary>How the entries of a value begin. No longer value goes on with a zero byte.</summary>
+    public static byte[] KeyOf(byte[] value) =>
+        value.Length <= MostKeyedBytes ? [.. value, 0] : [.. value[..MostKeyedBytes], .. Digest(value), 0];
+
+    /// <summary>The part of an entry's key after <see cref="Entries"/>.</summary>
+    public byte[] EntryOf(byte[] value, StateAddress state) =>
+        Shape.IsUnique ? KeyOf(value) : [.. KeyOf(value), .. Digest(state.RowKey)];
+
+    private static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..16];
+}
+
+/// <summary>
+/// Tells the writers of one kind of states that its indexes have changed. A write requires its bucket's guard row to
+/// hold the epoch that the writer knows. Once all guards hold the new one, no write can miss the change.
+/// </summary>
+internal sealed record GuardedKind(string Prefix, long Epoch, bool AreGuardsWritten);
+
+/// <summary>All indexes of one service.</summary>
+/// <param name="Epoch">The last number that was given to an index or to a change of guards.</param>
+/// <param name="Dropped">The indexes whose rows are still to be deleted.</param>
+internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex[] Indexes, long[] Dropped)
+{
+    public static readonly IndexCatalog Empty = new(0, [], [], []);
+
+    public bool NeedsUpkeep => Dropped.Length > 0 || Array.Exists(Kinds, kind => !kind.AreGuardsWritten);
+
+    public static byte[] KeyOf(string service) => ProviderKeys.Encode($"{ProviderKeys.Root}indexes/{service}/catalog");
+
+    public StoredIndex? Find(IndexShape shape) => Array.Find(Indexes, index => index.Shape == shape);
+
+    public StoredIndex? Find(long id) => Array.Find(Indexes, index => index.Id == id);
+
+    /// <summary>Adds an index, or more kinds to it. Returns this catalog if it has all that.</summary>
+    public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds)
+    {
+        StoredIndex? old = Find(shape);
+        string[] added = [.. kinds.Except(old?.Kinds ?? [])];
+        if (old is not null && added.Length == 0) return this;
+        var index = new StoredIndex(
+            old?.Id ?? Epoch + 1, shape, [.. added.Concat(old?.Kinds ?? []).Order(StringComparer.Ordinal)]);
+        return Reguard(added) with { Indexes = [.. Indexes.Where(other => other.Shape != shape), index] };
+    }
+
+    public IndexCatalog Drop(StoredIndex index) => Reguard(index.Kinds) with
+    {
+        Indexes = [.. Indexes.Where(other => other.Id != index.Id)],
+        Dropped = [.. Dropped, index.Id],
+    };
+
+    public static IndexCatalog Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
+        RowFormat.Read(key, row, reader => new IndexCatalog(reader.ReadNumber(),
+            reader.ReadList(_ => new GuardedKind(ReadKind(reader), reader.ReadNumber(), reader.ReadBoolean())),
+            reader.ReadList(_ => new StoredIndex(reader.ReadNumber(),
+                new IndexShape(reader.ReadString(), reader.ReadString(), reader.ReadBoolean()), reader.ReadList(ReadKind))
+            {
+                Stage = (IndexStage)reader.ReadByte(),
+                After = reader.ReadString(),
+                Visited = reader.ReadNumber(),
+                ProblemCount = reader.ReadNumber(),
+                Problems = reader.ReadList(_ => reader.ReadString()),
+            }),
+            reader.ReadList(RowFormat.ReadNumber)));
+
+    public byte[] Encode() => RowFormat.Write(writer =>
+    {
+        writer.WriteNumber(Epoch);
+        writer.WriteList(Kinds, kind =>
+        {
+            writer.Write(kind.Prefix);
+            writer.WriteNumber(kind.Epoch);
+            writer.Write(kind.AreGuardsWritten);
+        });
+        writer.WriteList(Indexes, index =>
+        {
+            writer.WriteNumber(index.Id);
+            writer.Write(index.Shape.Class);
+            writer.Write(index.Shape.Name);
+            writer.Write(index.Shape.IsUnique);
+            writer.WriteList(index.Kinds, writer.Write);
+            writer.Write((byte)index.Stage);
+            writer.Write(index.After);
+            writer.WriteNumber(index.Visited);
+            writer.WriteNumber(index.ProblemCount);
+            writer.WriteList(index.Problems, writer.Write);
+        });
+        writer.WriteList(Dropped, writer.WriteNumber);
+    });
+
+    private static string ReadKind(BinaryReader reader) => StateKind.Parse(reader.ReadString()).Prefix;
+
+    private IndexCatalog Reguard(string[] kinds) => this with
+    {
+        Epoch = Epoch + 1,
+        Kinds = [.. Kinds.Where(kind => !kinds.Contains(kind.Prefix)),
+            .. kinds.Select(prefix => new GuardedKind(prefix, Epoch + 1, AreGuardsWritten: false))],
+    };
+}

@@ -1,0 +1,44 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>What a silo's rules say about one value of a state.</summary>
+/// <param name="Values">For each index that the silo knows, the state's encoded values.</param>
+internal sealed record StateFacts(IReadOnlyDictionary<IndexShape, byte[][]> Values)
+{
+    public static readonly StateFacts None = new(new Dictionary<IndexShape, byte[][]>());
+
+    /// <summary>Whether states of this class can have a deadline.</summary>
+    public bool MayExpire { get; init; }
+
+    public TimeSpan? TimeToLive { get; init; }
+}
+
+/// <summary>A write of a state.</summary>
+/// <param name="Value">Null clears the state.</param>
+internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts)
+{
+    /// <summary>Whether an empty row stays when the state is cleared or expires.</summary>
+    public bool KeepsRow { get; init; }
+
+    /// <summary>Must differ from that of every other write.</summary>
+    public long Stamp { get; init; } = Random.Shared.NextInt64();
+
+    public bool UseReserve { get; init; }
+
+    /// <summary>Finds the facts of a stored value.</summary>
+    public Func<ReadOnlyMemory<byte>, StateFacts>? FactsOf { get; init; }
+
+    /// <summary>Events that are stored with the state.</summary>
+    public IStagedEvents? Events { get; init; }
+
+    /// <summary>Adds conditions. If one fails, the result has it as its refusal.</summary>
+    public Action<StoreTransaction>? Require { get; init; }
+}
+
+/// <summary>Another state has a value of a unique index.</summary>
+internal sealed class TakenValueException(string index, StateAddress state, StateAddress owner)
+    : InvalidOperationException($"The state {state} has the same value in the unique index '{index}' as {owner}.")
+{
+    public string Index => index;
+}

@@ -1,0 +1,162 @@
+using System.Diagnostics;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>These numbers are stored, and a service only goes forward.</summary>
+internal enum LayoutStage : byte
+{
+    /// <summary>Silos of 0.2.0 may run, or the service has no state yet. The stage's row is missing.</summary>
+    Old = 0,
+
+    /// <summary>No state is created in the old layout any more.</summary>
+    Moving = 1,
+
+    /// <summary>No state is left in the old layout.</summary>
+    Moved = 2,
+}
+
+/// <summary>Moves one service's states from the keys of 0.2.0 to keys that begin with the grain type.</summary>
+/// <remarks>
+/// Invariant: a state has at most one row, and that row only moves from the old key to the new one, with its bytes
+/// unchanged. An empty store gets no row from this class before its first state, so that it can still be restored.
+/// </remarks>
+/// <param name="isUpgraded">Whether every silo knows the new keys.</param>
+internal sealed class StateLayout(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded)
+{
+    public const string Root = ProviderKeys.Root + "layouts/";
+
+    private const int PageRows = 1024;
+    private const int BatchRows = 64;
+    private const int MostBatchedBytes = 4096;
+
+    private static readonly TimeSpan RecheckPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly byte[] _key = ProviderKeys.Encode(Root + service);
+    private readonly KeyRange _oldRows = KeyRange.Prefix($"{StateKind.OldRoot}{service}/");
+    private readonly Lock _lock = new();
+    private volatile LayoutStage _known;
+    private (long At, Task Work)? _advance;
+
+    /// <summary>The stage, or an earlier one.</summary>
+    public LayoutStage Known => _known;
+
+    public async Task<LayoutStage> ReadAsync(CancellationToken token, Consistency consistency = default)
+    {
+        if (_known == LayoutStage.Moved) return _known;
+        if (await store.GetAsync(_key, new ReadOptions(Consistency: consistency), token) is { } row)
+            Note(row.Span is [1 or 2] ? (LayoutStage)row.Span[0] : throw RowFormat.Unreadable(_key));
+        return _known;
+    }
+
+    /// <summary>Begins the move if all silos are upgraded, and ends it if there is nothing to move.</summary>
+    public async ValueTask<LayoutStage> AdvanceAsync(CancellationToken token)
+    {
+        if (_known == LayoutStage.Moved) return _known;
+        Task work;
+        lock (_lock)
+        {
+            if (_advance is not var (at, last)
+                || (last.IsCompleted && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
+                _advance = (Stopwatch.GetTimestamp(), Task.Run(TryAdvanceAsync, CancellationToken.None));
+            work = _advance.Value.Work;
+        }
+        await work.WaitAsync(token);
+        return _known;
+    }
+
+    /// <exception cref="KeyValueException">Some states have their old keys.</exception>
+    public async Task RequireMovedAsync(CancellationToken token)
+    {
+        if (await AdvanceAsync(token) == LayoutStage.Moved) return;
+        throw _known == LayoutStage.Old
+            ? new UpgradeNeededException("This needs all silos to run version 0.3.0 or later, without KeepFormats.")
+            : new UnavailableException("The states of version 0.2.0 are still moving to their new keys. Try again.");
+    }
+
+    /// <summary>Adds the condition that keeps a new state from getting a row in each layout.</summary>
+    public void RequireCreatable(StoreTransaction transaction, StateAddress address, LayoutStage stage)
+    {
+        if (stage != LayoutStage.Moved) transaction.RequireAbsent(stage == LayoutStage.Old ? _key : address.OldRowKey);
+    }
+
+    public async Task<bool> HasOldRowsAsync(Consistency consistency, CancellationToken token) =>
+        await store.ScanAsync(_oldRows, new ScanOptions(Consistency: consistency, Limit: 1), token).AnyAsync(token);
+
+    /// <summary>Moves all old rows, and ends the move. It must have begun.</summary>
+    /// <returns>How many rows there were.</returns>
+    public async Task<long> MoveAllAsync(CancellationToken token)
+    {
+        long count = 0;
+        await foreach ((StateAddress, KeyValueEntry)[] page in store.ScanAsync(_oldRows, default, token)
+            .Select(row => (Address: StateAddress.Parse(row.Key.Span), Row: row))
+            .Where(found => found.Address is not null)
+            .Select(found => (found.Address!, found.Row with
+            {
+                Value = found.Row.Value.Length <= MostBatchedBytes ? found.Row.Value.ToArray() : default,
+            })).Chunk(PageRows))
+        {
+            await Task.WhenAll(page.Chunk(BatchRows).Select(batch => MoveAsync(batch, token)));
+            count += page.Length;
+        }
+        await EnterAsync(LayoutStage.Moved, token);
+        return count;
+    }
+
+    /// <summary>Moves one row, unless it has moved. The move must have begun.</summary>
+    public async Task MoveAsync(StateAddress address, CancellationToken token)
+    {
+        byte[] old = address.OldRowKey;
+        // Only an import of old keys can give a state two rows. The new one then counts, and the old one stays.
+        while (await store.ReadAsync(old, default, token) is { } row
+            && await store.Transaction().RequireVersion(old, row.Version).RequireAbsent(address.RowKey).Delete(old)
+                .Put(address.RowKey, row.Value).UseReserve().CommitAsync(token) is { Conflict.Condition: 0 })
+            continue;
+    }
+
+    private void Note(LayoutStage stage)
+    {
+        lock (_lock) _known = stage > _known ? stage : _known;
+    }
+
+    private async Task MoveAsync((StateAddress Address, KeyValueEntry Row)[] batch, CancellationToken token)
+    {
+        StoreLimits limits = await store.GetLimitsAsync(token) ?? new StoreLimits();
+        StoreTransaction all = store.Transaction();
+        long bytes = 0;
+        foreach ((StateAddress address, KeyValueEntry row) in batch)
+        {
+            // Every write has its own stamp, so the value stands for the version. A large value was not kept, and fails.
+            all.RequireValue(row.Key, row.Value).RequireAbsent(address.RowKey).Delete(row.Key)
+                .Put(address.RowKey, row.Value);
+            bytes += (2 * row.Value.Length) + (5 * row.Key.Length);
+        }
+        if (bytes < limits.MaxBatchBytes / 2 && (await all.CommitAsync(token)).Committed) return;
+        foreach ((StateAddress address, _) in batch) await MoveAsync(address, token);
+    }
+
+    private async Task TryAdvanceAsync()
+    {
+        if (await ReadAsync(default) == LayoutStage.Old && await isUpgraded())
+            await EnterAsync(LayoutStage.Moving, default);
+        if (_known == LayoutStage.Moving && !await HasOldRowsAsync(default, default))
+            await EnterAsync(LayoutStage.Moved, default);
+    }
+
+    private async Task EnterAsync(LayoutStage stage, CancellationToken token)
+    {
+        // A restore brings either old rows, or new ones with their own stage.
+        StoreTransaction change = store.Transaction().RequireAbsent(ClusterRestore.MarkerKey).UseReserve();
+        if (stage == LayoutStage.Moving) change.RequireAbsent(_key);
+        try
+        {
+            if (await change.Put(_key, new[] { (byte)stage }).CommitAsync(token) is { Conflict.Condition: 0 })
+                throw new UnavailableException("A restore is unfinished, so no grain state can be created yet.");
+        }
+        catch (OutcomeUnknownException)
+        {
+            // The row shows the outcome. A caller's own write has not been sent yet.
+        }
+        await ReadAsync(token);
+    }
+}

@@ -1,0 +1,212 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Reads and writes the grain states of one service, in either layout, with their index entries.</summary>
+/// <remarks>The version of a row in the old layout includes its stamp, by which the row is known again after its move.
+/// </remarks>
+/// <param name="service">As a part of a key.</param>
+/// <param name="isUpgraded">Whether every silo knows the new layout.</param>
+internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded)
+{
+    private const int MostAttempts = 50;
+
+    private readonly RecordStore _records = new(store);
+
+    public IKeyValueStore Store => store;
+
+    public string Service => service;
+
+    public StateLayout Layout { get; } = new(store, service, isUpgraded);
+
+    public CatalogRow Catalog { get; } = new(store, service);
+
+    /// <summary>Reads a state; null if it has no row.</summary>
+    public async Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token)
+    {
+        // In this order, a row that moves between the two reads is found.
+        if (Layout.Known != LayoutStage.Moved && address.OldHash is not null
+            && await _records.ReadAsync(address.OldRowKey, token) is { } old)
+            return AsOld(old);
+        return await _records.ReadAsync(address.RowKey, token);
+    }
+
+    /// <inheritdoc cref="RecordStore.FenceAsync"/>
+    public async Task<StoredRecord?> FenceAsync(
+        StateAddress address, StoredRecord? read, long stamp, CancellationToken token)
+    {
+        LayoutStage stage = read is null ? await Layout.AdvanceAsync(token) : LayoutStage.Moved;
+        bool isOld = stage == LayoutStage.Old || read?.Version.OldStamp is not null;
+        StoredRecord? fenced = await _records.FenceAsync(isOld ? address.OldRowKey : address.RowKey, read, stamp, token,
+            transaction => Layout.RequireCreatable(transaction, address, stage));
+        if (fenced is null) await Layout.ReadAsync(token);
+        return isOld && fenced is not null ? AsOld(fenced) : fenced;
+    }
+
+    /// <summary>Writes or clears a state if it still has the expected version.</summary>
+    /// <exception cref="TakenValueException">Nothing was written.</exception>
+    /// <exception cref="InvalidOperationException">The change lacks the values of a unique index.</exception>
+    public async Task<RecordWrite> ChangeAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        if (Layout.Known != LayoutStage.Moved || expected.OldStamp is not null)
+        {
+            if (await TryChangeOldAsync(address, expected, change, token) is { } old) return old;
+            if (expected.OldStamp is { } stamp)
+            {
+                await Layout.MoveAsync(address, token);
+                VersionedValue? moved = await store.ReadAsync(address.RowKey, default, token);
+                if (moved is null || RecordHead.StampOf(moved.Value.Span) != stamp)
+                    return new RecordWrite(Applied: false, new(moved?.Version ?? 0, HasChunks: false));
+                expected = new RecordVersion(moved.Version, expected.HasChunks);
+            }
+            else if (expected.Number == 0 && Layout.Known == LayoutStage.Moving)
+            {
+                // No old row can appear any more, so after this the new key alone decides.
+                await Layout.MoveAsync(address, token);
+            }
+        }
+        return await ChangeNewAsync(address, expected, change, token);
+    }
+
+    private static StoredRecord AsOld(StoredRecord record) =>
+        record with { Version = record.Version with { OldStamp = RecordHead.StampOf(record.Head.Value.Span) } };
+
+    /// <returns>Null if the move has begun, and the change is still to be made.</returns>
+    private async Task<RecordWrite?> TryChangeOldAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        LayoutStage stage = expected.OldStamp is null ? await Layout.AdvanceAsync(token) : Layout.Known;
+        // Versions put a state's events in order, and those of the two layouts have nothing to do with each other.
+        if (change.Events is not null && (stage = await Layout.AdvanceAsync(token)) == LayoutStage.Old)
+            await Layout.RequireMovedAsync(token);
+        if (stage != LayoutStage.Old) return null;
+
+        TiesChange? ties = change.Facts.MayExpire ? await PlanAsync(address, change, [], token) : null;
+        RecordWrite write = await WriteAsync(address.OldRowKey, address, expected, change, transaction =>
+        {
+            if (expected.Number == 0) Layout.RequireCreatable(transaction, address, stage);
+            ties?.AddTo(transaction);
+        }, token);
+        if (write is { Applied: true, Version.Number: not 0 })
+            return write with { Version = write.Version with { OldStamp = change.Stamp } };
+        if (await Layout.ReadAsync(token) == LayoutStage.Old) return write;
+        // A delete without an answer counts as applied if the row is gone, but the row may have moved instead.
+        return write.Applied && !(await store.GetAsync(address.RowKey, default, token) is { } moved
+            && RecordHead.StampOf(moved.Span) == expected.OldStamp) ? write : null;
+    }
+
+    private async Task<RecordWrite> ChangeNewAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        IndexCatalog catalog = Catalog.Known;
+        byte[] guardKey = address.GuardKey;
+        byte[]? guard = CatalogRow.GuardOf(catalog, address.Kind);
+        Action<StoreTransaction>? events =
+            change.Events is null ? null : await change.Events.PrepareAsync(address.RowKey, expected.Number, token);
+        List<string>? shared = null;
+        for (int attempt = 0; attempt < MostAttempts; attempt++)
+        {
+            StoredIndex[] indexes = IndexesOf(catalog, address);
+            if (LacksUnique(indexes, change) is not null)
+                indexes = IndexesOf(catalog = await Catalog.ReadAsync(token), address);
+            if (LacksUnique(indexes, change) is { } unknown)
+            {
+                throw new InvalidOperationException($"The state {address} has the unique index '{unknown.Shape.Name}', "
+                    + "which this writer does not know. Nothing was written. Add the index here too, or drop it.");
+            }
+            TiesChange? ties = guard is not null || indexes.Length > 0 || change.Facts.MayExpire
+                ? await PlanAsync(address, change, indexes, token, shared)
+                : null;
+            RecordWrite write = await WriteAsync(address.RowKey, address, expected, change, transaction =>
+            {
+                if (guard is null) transaction.RequireAbsent(guardKey);
+                else transaction.RequireValue(guardKey, guard);
+                ties?.AddTo(transaction);
+                events?.Invoke(transaction);
+            }, token);
+            if (write.Refusal is not { } refusal) return write;
+
+            bool isGuard = refusal.Key.Span.SequenceEqual(guardKey);
+            StoredIndex? claimed = ties?.FindClaim(refusal);
+            if (!isGuard && claimed is null && !refusal.Key.Span.SequenceEqual(address.TiesKey)) return write;
+            // In this order, the catalog is at least as new as the guard.
+            guard = (await store.GetAsync(guardKey, default, token))?.ToArray();
+            catalog = await Catalog.ReadAsync(token);
+            if (claimed is not null && catalog.Find(claimed.Id) is { } index
+                && await IsSharedAsync(address, change, index, refusal.Key, token))
+                (shared ??= []).Add(Convert.ToHexString(refusal.Key.Span));
+        }
+        throw new ConflictException($"The indexes of the state {address} kept changing; nothing was written.");
+    }
+
+    /// <summary>Decides about a value that another state has claimed.</summary>
+    /// <returns>True if this state has had the value since before the index, so that the build reports it; false if
+    /// the value is free again.</returns>
+    private async Task<bool> IsSharedAsync(
+        StateAddress address, StateChange change, StoredIndex index, ReadOnlyMemory<byte> entry, CancellationToken token)
+    {
+        if (await store.GetAsync(entry, default, token) is not { } owner) return false;
+        int start = index.Entries(service).Length;
+        return index.Stage != IndexStage.Ready && await ReadAsync(address, token) is { Value: { } stored }
+            && change.FactsOf!(stored).Values[index.Shape]
+                .Any(value => entry.Span[start..].SequenceEqual(index.EntryOf(value, address)))
+            ? true
+            : throw new TakenValueException(
+                index.Shape.Name, address, StateAddress.Parse(owner.Span) ?? throw RowFormat.Unreadable(entry));
+    }
+
+    private static StoredIndex[] IndexesOf(IndexCatalog catalog, StateAddress address)
+    {
+        if (catalog.Indexes.Length == 0) return [];
+        string kind = address.Kind.Prefix;
+        return Array.FindAll(catalog.Indexes, index => index.Kinds.Contains(kind));
+    }
+
+    private static StoredIndex? LacksUnique(StoredIndex[] indexes, StateChange change) =>
+        indexes.Length == 0 || change.Value is null
+            ? null
+            : Array.Find(indexes, index => index.Shape.IsUnique && !change.Facts.Values.ContainsKey(index.Shape));
+
+    /// <param name="shared">The keys of entries to leave out, in hexadecimal.</param>
+    private async Task<TiesChange> PlanAsync(StateAddress address, StateChange change, StoredIndex[] indexes,
+        CancellationToken token, List<string>? shared = null)
+    {
+        TiesChange ties = await TiesChange.BeginAsync(store, address, token);
+        ties.KeepOnly(indexes);
+        foreach (StoredIndex index in indexes)
+        {
+            if (change.Value is null) ties.SetEntries(index, []);
+            else if (!change.Facts.Values.TryGetValue(index.Shape, out byte[][]? values)) ties.Mark(index);
+            else ties.SetEntries(index, values.Select(value => index.EntryOf(value, address)).Where(
+                entry => shared?.Contains(Convert.ToHexString([.. index.Entries(service), .. entry])) != true));
+        }
+        StateDeadline? deadline = null;
+        if (change is { Value: not null, Facts.TimeToLive: { } left })
+        {
+            var at = DateTimeOffset.FromUnixTimeMilliseconds((DateTimeOffset.UtcNow + left).ToUnixTimeMilliseconds() + 1);
+            deadline = new(at, ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at, change.Stamp,
+                change.KeepsRow);
+        }
+        ties.SetDeadline(deadline);
+        return ties;
+    }
+
+    private Task<RecordWrite> WriteAsync(byte[] key, StateAddress address, RecordVersion expected, StateChange change,
+        Action<StoreTransaction> more, CancellationToken token)
+    {
+        if (change.Value is { } value)
+            return _records.WriteAsync(key, value, expected, token, change.Stamp, change.UseReserve, Also);
+        // With events the row stays. If the answer is lost, only the row can tell that they were stored.
+        bool deletes = !change.KeepsRow && change.Events is null;
+        return _records.ClearAsync(key, expected, deletes, token, Also, change.Stamp);
+
+        void Also(StoreTransaction transaction)
+        {
+            more(transaction);
+            change.Require?.Invoke(transaction);
+            if (change.Value is null && address.IsShortened) transaction.Delete(address.IdKey);
+            else if (address.WholeId is { } whole) transaction.Put(address.IdKey, whole);
+        }
+    }
+}

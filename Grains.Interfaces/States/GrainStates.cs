@@ -1,0 +1,80 @@
+using System.Runtime.CompilerServices;
+
+namespace Orleans.Raft.Grains.Interfaces;
+
+/// <summary>Turns the calls of <see cref="IGrainStates"/> into calls for pages.</summary>
+internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGrainStates
+{
+    public IAsyncEnumerable<StoredState<TState>> ListAsync<TGrain, TState>(string stateName, string? after = null,
+        string provider = "Default", CancellationToken cancellationToken = default) where TGrain : IAddressable
+    {
+        ArgumentNullException.ThrowIfNull(stateName);
+        ArgumentException.ThrowIfNullOrWhiteSpace(provider);
+        GrainType type = grains.GetGrain(typeof(TGrain), "any").GetGrainId().Type;
+        return PagesAsync(async (place, token) =>
+            await calls.List<TState>(type, stateName, provider, place, token) ?? throw NoStorage(provider),
+            after, cancellationToken);
+    }
+
+    public IStateIndex<TState> Index<TState>(string name)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return new StateIndex<TState>(calls, name);
+    }
+
+    public async Task<bool> TryDeleteTransactionalAsync<TState>(GrainId grain, string stateName,
+        string provider = "Default", CancellationToken cancellationToken = default) where TState : class, new()
+    {
+        ArgumentNullException.ThrowIfNull(stateName);
+        ArgumentException.ThrowIfNullOrWhiteSpace(provider);
+        return await calls.TryDeleteTransactional<TState>(grain, stateName, provider, cancellationToken)
+            ?? throw NoStorage(provider);
+    }
+
+    private static InvalidOperationException NoStorage(string provider) =>
+        new($"Orleans.Raft has no storage with the name '{provider}'.");
+
+    private static async IAsyncEnumerable<StoredState<T>> PagesAsync<T>(
+        Func<string?, CancellationToken, Task<StatePage<T>>> read, string? after,
+        [EnumeratorCancellation] CancellationToken token)
+    {
+        do
+        {
+            StatePage<T> page = await read(after, token);
+            foreach (StoredState<T> state in page.States) yield return state;
+            after = page.Next;
+        }
+        while (after is not null);
+    }
+
+    private sealed class StateIndex<T>(IStateCalls calls, string name) : IStateIndex<T>
+    {
+        public Task<StoredState<T>?> FindAsync(object value, CancellationToken cancellationToken = default)
+        {
+            ArgumentNullException.ThrowIfNull(value);
+            byte[] first = IndexValues.Encode(value);
+            return RunAsync(new(name, first, [.. first, 0], FindsOne: true, After: null), cancellationToken)
+                .FirstOrDefaultAsync(cancellationToken).AsTask();
+        }
+
+        public IAsyncEnumerable<StoredState<T>> FindAllAsync(
+            object value, string? after = null, CancellationToken cancellationToken = default)
+        {
+            ArgumentNullException.ThrowIfNull(value);
+            byte[] first = IndexValues.Encode(value);
+            return RunAsync(new(name, first, [.. first, IndexValues.AfterAll], FindsOne: false, after), cancellationToken);
+        }
+
+        public IAsyncEnumerable<StoredState<T>> RangeAsync(
+            object? first, object? before, string? after = null, CancellationToken cancellationToken = default) =>
+            RunAsync(new(name, first is null ? [] : IndexValues.Encode(first),
+                before is null ? [IndexValues.AfterAll] : IndexValues.Encode(before), FindsOne: false, after),
+                cancellationToken);
+
+        private IAsyncEnumerable<StoredState<T>> RunAsync(IndexQuery query, CancellationToken cancellationToken) =>
+            PagesAsync(async (place, token) => await calls.Query<T>(query with { After = place }, token)
+                ?? throw new InvalidOperationException(
+                    $"The class {typeof(T)} has no index '{name}'. Add it to the silos with AddStateIndex."),
+                query.After, cancellationToken);
+    }
+}

@@ -1,0 +1,69 @@
+namespace Orleans.Raft.Grains.Interfaces;
+
+/// <summary>Lists and finds stored grain states without activating a grain. Silos and clients have this service.
+/// </summary>
+/// <remarks>On a client, a state's class needs <c>[GenerateSerializer]</c>.</remarks>
+public interface IGrainStates
+{
+    /// <summary>Lists the states of one grain type with one name, in an order that never changes.</summary>
+    /// <typeparam name="TGrain">The grain's interface.</typeparam>
+    /// <typeparam name="TState">The state's class.</typeparam>
+    /// <param name="after">The <see cref="StoredState{TState}.Place"/> to go on after; null for the start.</param>
+    /// <param name="provider">The name of the grain storage.</param>
+    IAsyncEnumerable<StoredState<TState>> ListAsync<TGrain, TState>(string stateName, string? after = null,
+        string provider = "Default", CancellationToken cancellationToken = default) where TGrain : IAddressable;
+
+    /// <summary>An index that the silos have added with <c>AddStateIndex</c>.</summary>
+    IStateIndex<TState> Index<TState>(string name);
+
+    /// <summary>Deletes a transactional state. An active grain's next transaction is aborted, and then finds it empty.
+    /// </summary>
+    /// <returns>False if nothing was deleted, because a transaction is pending.</returns>
+    Task<bool> TryDeleteTransactionalAsync<TState>(GrainId grain, string stateName, string provider = "Default",
+        CancellationToken cancellationToken = default) where TState : class, new();
+}
+
+/// <summary>Finds states by their values. A query sees every write that has returned before it.</summary>
+/// <remarks>Until the index is built, a query throws <c>UnavailableException</c>.</remarks>
+public interface IStateIndex<TState>
+{
+    /// <summary>Finds a state with exactly this value; null if there is none.</summary>
+    Task<StoredState<TState>?> FindAsync(object value, CancellationToken cancellationToken = default);
+
+    /// <summary>Finds all states with this value, or with a tuple that begins with it.</summary>
+    /// <param name="after">The <see cref="StoredState{TState}.Place"/> to go on after; null for the start.</param>
+    IAsyncEnumerable<StoredState<TState>> FindAllAsync(
+        object value, string? after = null, CancellationToken cancellationToken = default);
+
+    /// <summary>Finds the states with values in a range, in the order of these values.</summary>
+    /// <param name="first">The least value; null for no bound.</param>
+    /// <param name="before">The first value that is left out; null for no bound.</param>
+    /// <param name="after">The <see cref="StoredState{TState}.Place"/> to go on after; null for the start.</param>
+    IAsyncEnumerable<StoredState<TState>> RangeAsync(
+        object? first, object? before, string? after = null, CancellationToken cancellationToken = default);
+}
+
+/// <summary>A grain's state as it was stored.</summary>
+/// <param name="Version">The state's ETag.</param>
+/// <param name="Place">Lets the same listing or query go on after this state.</param>
+[GenerateSerializer, Alias("Orleans.Raft.StoredState`1")]
+public sealed record StoredState<TState>(
+    [property: Id(0)] GrainId Id, [property: Id(1)] TState State, [property: Id(2)] string Version,
+    [property: Id(3)] string Place)
+{
+    /// <summary>
+    /// Whether <see cref="Id"/> is only the start of the grain's id and a hash, so that it names no grain. Version 0.2.0
+    /// has kept ids of more than 128 characters so. The grain's next write stores the whole.
+    /// </summary>
+    [Id(4)]
+    public bool IsIdShortened { get; init; }
+}
+
+/// <summary>A state was not written, because another one has the same value in a unique index.</summary>
+[GenerateSerializer, Alias("Orleans.Raft.UniqueIndexException")]
+public sealed class UniqueIndexException(string indexName, string message) : OrleansException(message)
+{
+    /// <summary>The name that was given to <c>AddStateIndex</c>.</summary>
+    [Id(0)]
+    public string IndexName { get; } = indexName;
+}

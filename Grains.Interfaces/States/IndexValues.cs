@@ -1,0 +1,124 @@
+using System.Collections;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+
+namespace Orleans.Raft.Grains.Interfaces;
+
+/// <summary>
+/// Turns the values of an index into bytes that sort as the values do. A tuple is its items one after the other, and
+/// each item begins with a tag and shows its own end.
+/// </summary>
+/// <remarks>Invariant: this encoding never changes, because stored entries are found by it.</remarks>
+internal static class IndexValues
+{
+    /// <summary>Is above every tag.</summary>
+    public const byte AfterAll = 0xff;
+
+    public const int MostValues = 256;
+
+    private enum Tag : byte
+    {
+        Null = 1, False, True, NaN, NegativeInfinity, Negative, Zero, Positive, Infinity, Text, Moment, Duration, Guid,
+    }
+
+    /// <summary>Encodes what an index's function returns: no value, one, or several.</summary>
+    /// <exception cref="ArgumentException">There are too many, or one has a type that cannot be indexed.</exception>
+    public static byte[][] EncodeAll(object? values) => values switch
+    {
+        null => [],
+        IEnumerable several and not (string or byte[]) =>
+            several.OfType<object>().Take(MostValues + 1).Select(Encode).ToArray() is { Length: <= MostValues } all
+                ? all
+                : throw new ArgumentException($"A state may have at most {MostValues} values in one index."),
+        _ => [Encode(values)],
+    };
+
+    /// <exception cref="ArgumentException">The value has a type that cannot be indexed.</exception>
+    public static byte[] Encode(object value)
+    {
+        List<byte> bytes = [];
+        Add(bytes, value);
+        return [.. bytes];
+    }
+
+    private static void Add(List<byte> bytes, object? value)
+    {
+        switch (value)
+        {
+            case null or bool:
+                bytes.Add((byte)(value is null ? Tag.Null : value is true ? Tag.True : Tag.False));
+                break;
+            case string or char:
+                AddText(bytes, value.ToString()!);
+                break;
+            case Enum member:
+                AddNumber(bytes, member.ToString("D"));
+                break;
+            case sbyte or byte or short or ushort or int or uint or long or ulong or decimal or float or double:
+                AddNumber(bytes, ((IFormattable)value).ToString(null, CultureInfo.InvariantCulture));
+                break;
+            case DateTime time:
+                AddTicks(bytes, Tag.Moment, time.Ticks);
+                break;
+            case DateTimeOffset time:
+                AddTicks(bytes, Tag.Moment, time.UtcTicks);
+                break;
+            case DateOnly day:
+                AddTicks(bytes, Tag.Moment, day.DayNumber * TimeSpan.TicksPerDay);
+                break;
+            case TimeSpan or TimeOnly:
+                AddTicks(bytes, Tag.Duration, value is TimeOnly clock ? clock.Ticks : ((TimeSpan)value).Ticks);
+                break;
+            case Guid guid:
+                bytes.AddRange([(byte)Tag.Guid, .. guid.ToByteArray(bigEndian: true)]);
+                break;
+            case ITuple { Length: > 0 } tuple:
+                for (int i = 0; i < tuple.Length; i++) Add(bytes, tuple[i]);
+                break;
+            default:
+                throw new ArgumentException($"An index cannot hold a {value.GetType()}. It takes strings, numbers, "
+                    + "dates, times, GUIDs, enums, booleans, and tuples of these.");
+        }
+    }
+
+    /// <summary>Sorts as <see cref="StringComparer.Ordinal"/>.</summary>
+    private static void AddText(List<byte> bytes, string text)
+    {
+        bytes.Add((byte)Tag.Text);
+        foreach (char character in text)
+        {
+            if (character < 0x7f) bytes.Add((byte)(character + 1));
+            else bytes.AddRange([0x80, (byte)(character >> 8), (byte)character]);
+        }
+        bytes.Add(0);
+    }
+
+    /// <summary>Writes the decimal exponent and digits, so that equal numbers of different types are equal.</summary>
+    private static void AddNumber(List<byte> bytes, string text)
+    {
+        string[] parts = text.TrimStart('-').Split('E');
+        string all = parts[0].Replace(".", "", StringComparison.Ordinal), digits = all.TrimStart('0');
+        Tag tag = text switch
+        {
+            "NaN" => Tag.NaN,
+            "Infinity" => Tag.Infinity,
+            "-Infinity" => Tag.NegativeInfinity,
+            _ => digits.Length == 0 ? Tag.Zero : text[0] == '-' ? Tag.Negative : Tag.Positive,
+        };
+        bytes.Add((byte)tag);
+        if (tag is not (Tag.Negative or Tag.Positive)) return;
+
+        const int Bias = 1000;
+        int exponent = Bias + parts[0].Split('.')[0].Length - (all.Length - digits.Length)
+            + (parts is [_, var power] ? int.Parse(power, CultureInfo.InvariantCulture) : 0);
+        int flip = tag == Tag.Negative ? 0xff : 0;
+        int[] magnitude = [exponent >> 8, exponent & 0xff, .. digits.TrimEnd('0').Select(digit => (int)digit), 0];
+        bytes.AddRange(magnitude.Select(part => (byte)(part ^ flip)));
+    }
+
+    private static void AddTicks(List<byte> bytes, Tag tag, long ticks)
+    {
+        bytes.Add((byte)tag);
+        for (int shift = 56; shift >= 0; shift -= 8) bytes.Add((byte)((ticks ^ long.MinValue) >> shift));
+    }
+}

@@ -1,0 +1,53 @@
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Providers;
+using Orleans.Transactions;
+using Orleans.Transactions.Abstractions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>A state that a grain class has, whichever provider keeps it.</summary>
+internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type StateClass, string Name, string Provider)
+{
+    /// <summary>Finds the states that the constructors and base classes of this silo's grain classes show.</summary>
+    public static DeclaredState[] FindAll(IServiceProvider services)
+    {
+        var types = services.GetRequiredService<GrainTypeResolver>();
+        return [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+            .Where(grain => !grain.ContainsGenericParameters)
+            .SelectMany(grain => StatesOf(grain).Select(state => new DeclaredState(
+                grain, types.GetGrainType(grain), state.Class, state.Name,
+                string.IsNullOrWhiteSpace(state.Provider) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : state.Provider)))
+            .Distinct()];
+    }
+
+    private static IEnumerable<(Type Class, string Name, string? Provider)> StatesOf(Type grain)
+    {
+        foreach (ParameterInfo parameter in grain.GetConstructors().SelectMany(one => one.GetParameters()))
+        {
+            if (parameter.ParameterType.GenericTypeArguments is not [Type state]) continue;
+            if (parameter.GetCustomAttribute<PersistentStateAttribute>() is { } persistent)
+                yield return (state, NameOf(persistent.StateName), persistent.StorageName);
+            if (parameter.GetCustomAttribute<TransactionalStateAttribute>() is { } transactional)
+            {
+                yield return (typeof(TransactionalStateRecord<>).MakeGenericType(state), NameOf(transactional.StateName),
+                    transactional.StorageName);
+            }
+
+            string NameOf(string? given) => string.IsNullOrEmpty(given) ? parameter.Name! : given;
+        }
+        for (Type? type = grain; type is not null; type = type.BaseType)
+        {
+            if (!type.IsGenericType || type.GetGenericTypeDefinition() != typeof(Grain<>)) continue;
+            yield return (type.GenericTypeArguments[0], "state",
+                grain.GetCustomAttributes<StorageProviderAttribute>(inherit: true).FirstOrDefault()?.ProviderName);
+        }
+        // Orleans keeps the subscriptions of streams in a state that applications cannot name.
+        if (grain.FullName == "Orleans.Streams.PubSubRendezvousGrain"
+            && grain.Assembly.GetType("Orleans.Streams.PubSubGrainState") is { } subscriptions)
+            yield return (subscriptions, grain.Name, ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
+    }
+}

@@ -1,0 +1,44 @@
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The indexes and the time to live that this silo has for one class of states.</summary>
+internal abstract class StateRules
+{
+    public abstract Type Class { get; }
+
+    public abstract IEnumerable<IndexShape> Shapes { get; }
+
+    /// <summary>Reads a stored state with its class.</summary>
+    public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
+}
+
+internal sealed class StateRules<T> : StateRules
+{
+    /// <summary>Keeps a deadline within the range of dates.</summary>
+    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365_000);
+
+    public List<(IndexShape Shape, Func<T, object?> Value)> Indexes { get; } = [];
+
+    public Func<T, TimeSpan?>? TimeToLive { get; set; }
+
+    public override Type Class => typeof(T);
+
+    public override IEnumerable<IndexShape> Shapes => Indexes.Select(index => index.Shape);
+
+    public StateFacts FactsOf(T? state)
+    {
+        TimeSpan? left = state is null ? null : TimeToLive?.Invoke(state);
+        return new StateFacts(Indexes.ToDictionary(
+            index => index.Shape, index => state is null ? [] : IndexValues.EncodeAll(index.Value(state))))
+        {
+            MayExpire = TimeToLive is not null,
+            TimeToLive = left > LongestLife ? LongestLife : left < TimeSpan.Zero ? TimeSpan.Zero : left,
+        };
+    }
+
+    public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
+        FactsOf(options.GrainStorageSerializer.Deserialize<T>(stored));
+}

@@ -1,0 +1,65 @@
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Reads and writes the states of one grain storage, by this silo's rules.</summary>
+internal sealed class StateStore(SiloStates states, string provider, OrleansRaftGrainStorageOptions options)
+{
+    public OrleansRaftGrainStorageOptions Options => options;
+
+    public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
+        states.Rows.ReadAsync(states.AddressOf(provider, state), token);
+
+    /// <summary>Serializes a state and finds its values, before the grain can change it again.</summary>
+    public StateChange Write<T>(StateRecord state, T? value) => ChangeOf(state.Serialize(value, options), value);
+
+    public StateChange Clear<T>() => ChangeOf<T>(bytes: null, default);
+
+    /// <exception cref="UniqueIndexException">Nothing was written.</exception>
+    public async Task<RecordWrite> ChangeAsync<T>(
+        StateRecord state, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        StateAddress address = states.AddressOf(provider, state);
+        if (states.RulesOf<T>() is { } rules) await states.RegisterAsync(rules, address.Kind, token);
+        try
+        {
+            return await states.Rows.ChangeAsync(address, expected, change, token);
+        }
+        catch (TakenValueException taken)
+        {
+            throw new UniqueIndexException(taken.Index, $"{taken.Message} Nothing was written.");
+        }
+    }
+
+    public IStateRow RowOf(StateRecord state) => new Row(states.Rows, states.AddressOf(provider, state));
+
+    private StateChange ChangeOf<T>(ReadOnlyMemory<byte>? bytes, T? value)
+    {
+        StateRules<T>? rules = states.RulesOf<T>();
+        return new StateChange(bytes, (bytes is null ? Cleared(rules) : rules?.FactsOf(value)) ?? StateFacts.None)
+        {
+            KeepsRow = !options.DeleteStateOnClear,
+            FactsOf = rules is null ? null : FactsBy(rules),
+        };
+    }
+
+    private static StateFacts? Cleared<T>(StateRules<T>? rules) =>
+        rules?.TimeToLive is null ? null : StateFacts.None with { MayExpire = true };
+
+    private Func<ReadOnlyMemory<byte>, StateFacts> FactsBy(StateRules rules) => stored => rules.FactsOf(stored, options);
+
+    private sealed class Row(StateRows rows, StateAddress address) : IStateRow
+    {
+        public Task<StoredRecord?> ReadAsync(CancellationToken token) => rows.ReadAsync(address, token);
+
+        public Task<StoredRecord?> FenceAsync(StoredRecord? read, long stamp, CancellationToken token) =>
+            rows.FenceAsync(address, read, stamp, token);
+
+        public Task<RecordWrite> WriteAsync(
+            ReadOnlyMemory<byte> value, RecordVersion expected, long stamp, bool useReserve, CancellationToken token) =>
+            rows.ChangeAsync(
+                address, expected, new StateChange(value, StateFacts.None) { Stamp = stamp, UseReserve = useReserve }, token);
+    }
+}

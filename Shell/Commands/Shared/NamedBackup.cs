@@ -1,0 +1,55 @@
+using Orleans.Raft.Backups;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The backup that a command names by files or by a place, with <c>--at</c> and <c>--key-file</c>.</summary>
+internal sealed class NamedBackup : IDisposable
+{
+    private readonly string[] _paths;
+    private readonly BackupFiles _files;
+    private readonly BackupSource? _source;
+    private readonly DateTimeOffset? _latest;
+    private readonly CancellationToken _token;
+
+    public NamedBackup(ShellContext context, CommandArguments arguments, string[] paths, CancellationToken token)
+    {
+        (_paths, _token) = (paths, token);
+        bool isPlace = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place));
+        _latest = ReadTime(arguments, isPlace);
+        _files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), token);
+        _source = isPlace ? new BackupSource(paths[0], _files.Key) : null;
+    }
+
+    /// <summary>Runs a step that only reads the backup.</summary>
+    public static async Task<T> ReadAsync<T>(Func<Task<T>> read)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new ShellException(
+                "FileFailed", $"the backup cannot be read: {failure.Message}; nothing was written");
+        }
+    }
+
+    public async Task<BackupFile> OpenAsync() => _source is null
+        ? (await _files.OpenChainAsync(_paths))[0]
+        : await _source.OpenLatestAsync(_latest, _token)
+            ?? throw new ShellException("FileNotFound", $"'{_paths[0]}' holds no backup");
+
+    public void Dispose()
+    {
+        _source?.Dispose();
+        _files.Dispose();
+    }
+
+    private static DateTimeOffset? ReadTime(CommandArguments arguments, bool isPlace)
+    {
+        if (arguments.Option("at") is not { } time) return null;
+        if (!isPlace) throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
+        return BackupTimes.ParseMoment(time.ToText("--at"))
+            ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
+    }
+}

@@ -1,0 +1,85 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The verbs of <see cref="StateCommand"/> for indexes.</summary>
+internal sealed class IndexActions(ShellContext context, CommandArguments arguments, CancellationToken token)
+{
+    public async Task ListAsync()
+    {
+        List<(string Service, StoredIndex Index)> all = await ReadAllAsync();
+        foreach ((string service, StoredIndex index) in all)
+        {
+            context.Output.Line($"index={Fields.Of(index.Shape.Name)} class={Fields.Of(index.Shape.Class)} "
+                + $"unique={(index.Shape.IsUnique ? "yes" : "no")} service={StateWords.Name(service)} "
+                + $"stage={index.Stage.ToString().ToLowerInvariant()} visited={index.Visited} problems={index.ProblemCount}");
+            foreach (string problem in index.Problems) context.Output.Text($"  {problem}");
+        }
+        context.Output.Line($"({all.Count} rows)");
+    }
+
+    public async Task CheckAsync()
+    {
+        (long rows, long problems) = (0, 0);
+        foreach ((string service, StoredIndex index) in await FindAsync())
+        {
+            if (index.Stage != IndexStage.Ready) throw new ShellException("Refused", "the index is not built; see state indexes");
+            byte[]? after = null;
+            do
+            {
+                IndexCheck part = (context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
+                    ?? throw new ShellException("Refused", "this needs a running silo that has the index");
+                foreach (string problem in part.Problems) context.Output.Text(problem);
+                await context.Output.FlushIfFullAsync();
+                (rows, problems, after) = (rows + part.Rows, problems + part.Problems.Length, part.Next);
+            }
+            while (after is not null);
+        }
+        if (problems > 0)
+            throw new ShellException("Refused", $"{problems} of {rows} states and entries differ; rebuild the index");
+        context.Output.Line($"OK ({rows} states and entries)");
+    }
+
+    public Task RebuildAsync() => ChangeAsync((catalog, index) => catalog.Drop(index).Add(index.Shape, index.Kinds));
+
+    public Task DropAsync() => ChangeAsync((catalog, index) => catalog.Drop(index));
+
+    private async Task ChangeAsync(Func<IndexCatalog, StoredIndex, IndexCatalog> change)
+    {
+        foreach ((string service, StoredIndex found) in await FindAsync())
+        {
+            var row = new CatalogRow(context.Store, service);
+            await row.ChangeAsync(catalog => catalog.Find(found.Id) is { } index ? change(catalog, index) : catalog, token);
+            await row.KeepUpAsync(token);
+        }
+        context.Output.Ok();
+    }
+
+    /// <summary>A name has two indexes if silos disagree on whether it is unique.</summary>
+    private async Task<List<(string Service, StoredIndex Index)>> FindAsync()
+    {
+        string name = arguments[1].ToText("the index");
+        string? type = arguments.Count > 2 ? arguments[2].ToText("the class") : null;
+        List<(string Service, StoredIndex Index)> found = (await ReadAllAsync())
+            .FindAll(one => one.Index.Shape.Name == name && (type ?? one.Index.Shape.Class) == one.Index.Shape.Class);
+        return found.DistinctBy(one => (one.Service, one.Index.Shape.Class)).Count() == 1
+            ? found
+            : throw new ShellException("BadArgument", found.Count == 0
+                ? "there is no such index; state indexes lists them"
+                : "several indexes have this name; name the CLASS or --service");
+    }
+
+    private async Task<List<(string Service, StoredIndex Index)>> ReadAllAsync()
+    {
+        const string Layouts = StateLayout.Root;
+        List<(string, StoredIndex)> all = [];
+        await foreach (KeyValueEntry row in context.Store.ScanAsync(KeyRange.Prefix(Layouts), default, token))
+        {
+            string service = ProviderKeys.Describe(row.Key[Layouts.Length..]);
+            if ((StateWords.NameOf(arguments.Option("service")) ?? service) != service) continue;
+            all.AddRange((await new CatalogRow(context.Store, service).ReadAsync(token)).Indexes.Select(index => (service, index)));
+        }
+        return all;
+    }
+}

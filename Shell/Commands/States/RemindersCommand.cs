@@ -1,0 +1,56 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+internal sealed class RemindersCommand : ShellCommand
+{
+    private const int DefaultLimit = 1000;
+
+    public override string Name => "reminders";
+
+    public override string Usage => "reminders [TYPE [KEY]] [--limit N]";
+
+    public override string Summary => "Lists the reminders that are due next, the earliest first.";
+
+    public override string Details => $"""
+        due= type= key= name= period= service=
+        It reads all reminders, and prints the first N (default {DefaultLimit}).
+        """;
+
+    public override IReadOnlyList<OptionSpec> Options { get; } = [new("limit", TakesValue: true)];
+
+    public override (int Min, int Max) ArgumentCount => (0, 2);
+
+    public override async Task ExecuteAsync(
+        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
+    {
+        long limit = arguments.Integer("limit", 1, 1_000_000, DefaultLimit), count = 0;
+        DateTime now = context.Options.TimeProvider.GetUtcNow().UtcDateTime;
+        // The latest of the kept lines leaves first.
+        PriorityQueue<string, long> kept = new();
+        await foreach (KeyValueEntry row in context.Store.ScanAsync(
+            KeyRange.Prefix(ProviderKeys.Prefix("reminders")), default, cancellationToken))
+        {
+            var reminder = ReminderRow.Decode(row.Key, row.Value);
+            if ((arguments.Count > 0 && !arguments[0].Equals(reminder.GrainType))
+                || (arguments.Count > 1 && !arguments[1].Equals(reminder.GrainKey))) continue;
+            DateTime due = DueOf(reminder, now);
+            kept.Enqueue($"due={due:s}Z type={Fields.Of(reminder.GrainType)} key={Fields.Of(reminder.GrainKey)} "
+                + $"name={Fields.Of(reminder.Name)} period={reminder.Period:c} "
+                + $"service={StateWords.Name(ProviderKeys.Describe(row.Key).Split('/')[2])}", -due.Ticks);
+            if (++count > limit) kept.Dequeue();
+        }
+        foreach (string line in kept.UnorderedItems.Select(item => item.Element).Order(StringComparer.Ordinal))
+            context.Output.Line(line);
+        context.Output.Line(count > limit ? $"({limit} of {count} rows)" : $"({count} rows)");
+    }
+
+    private static DateTime DueOf(ReminderRow reminder, DateTime now)
+    {
+        (long late, long period) = ((now - reminder.StartAt).Ticks, reminder.Period.Ticks);
+        return late <= 0 || period <= 0
+            ? reminder.StartAt
+            : now.AddTicks(Math.Min(period - (late % period), (DateTime.MaxValue - now).Ticks));
+    }
+}

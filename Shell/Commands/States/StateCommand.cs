@@ -1,0 +1,82 @@
+using System.Text;
+
+namespace Orleans.Raft.Shell;
+
+internal sealed class StateCommand : ShellCommand
+{
+    public override string Name => "state";
+
+    public override string Usage => "state types|list|get|put|del|restore|indexes|check|rebuild|drop ...";
+
+    public override string Summary => "Shows and changes the states of grains, and looks after their indexes.";
+
+    public override string Details => """
+        state types
+        state list TYPE [STATE] [--limit N]
+        state get TYPE KEY [STATE] [--version]
+        state put TYPE KEY [STATE] JSON|--file FILE [--if-version N]
+        state del TYPE KEY [STATE] [--if-version N]
+        state restore TYPE KEY [STATE] --from FILE|PLACE [--at TIME] [--key-file FILE]
+        state indexes
+        state check|rebuild|drop INDEX [CLASS]
+        TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
+        --service and --provider choose among states that are named alike.
+        """;
+
+    public override IReadOnlyList<string> Verbs { get; } =
+        ["types", "list", "get", "put", "del", "restore", "indexes", "check", "rebuild", "drop"];
+
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+    [
+        OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false),
+        .. new[] { "service", "provider", "limit", "file", "from", "at" }.Select(name => new OptionSpec(name, true)),
+    ];
+
+    public override (int Min, int Max) ArgumentCount => (1, 5);
+
+    public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) => VerbOf(arguments) switch
+    {
+        "types" or "indexes" => (1, 1),
+        "list" or "check" or "rebuild" or "drop" => (2, 3),
+        "put" when !arguments.Has("file") => (4, 5),
+        "get" or "put" or "del" or "restore" => (3, 4),
+        _ => ArgumentCount,
+    };
+
+    public override async Task ExecuteAsync(
+        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
+    {
+        var views = new StateViews(context, arguments, cancellationToken);
+        var edits = new StateEdits(context, arguments, cancellationToken);
+        var indexes = new IndexActions(context, arguments, cancellationToken);
+        (Func<Task> run, string options) = VerbOf(arguments) switch
+        {
+            "types" => ((Func<Task>)views.TypesAsync, "provider"),
+            "list" => (views.ListAsync, "provider limit"),
+            "get" => (views.GetAsync, "provider version"),
+            "put" => (edits.PutAsync, "provider if-version file"),
+            "del" => (edits.DeleteAsync, "provider if-version"),
+            "restore" => (edits.RestoreAsync, "provider if-version from at key-file"),
+            "indexes" => (indexes.ListAsync, ""),
+            "check" => (indexes.CheckAsync, ""),
+            "rebuild" => (indexes.RebuildAsync, ""),
+            "drop" => (indexes.DropAsync, ""),
+            _ => throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: {Usage}"),
+        };
+        if (Options.Select(option => option.Name).Except([.. options.Split(' '), "service"])
+            .FirstOrDefault(arguments.Has) is { } unused)
+            throw new ShellException("BadOption", $"--{unused} does not belong to state {VerbOf(arguments)}; see help state");
+        try
+        {
+            await run();
+        }
+        catch (InvalidDataException unreadable)
+        {
+            throw new ShellException("Refused", unreadable.Message);
+        }
+    }
+
+    private string? VerbOf(CommandArguments arguments) => arguments.Count == 0
+        ? null
+        : Verbs.FirstOrDefault(verb => arguments[0].Equals(Encoding.UTF8.GetBytes(verb)));
+}

@@ -1,0 +1,117 @@
+using System.Text;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The verbs of <see cref="StateCommand"/> that change one state.</summary>
+internal sealed class StateEdits(ShellContext context, CommandArguments arguments, CancellationToken token)
+{
+    private const int MostStateBytes = 64 << 20;
+
+    /// <summary>Only a silo knows whether the states may move to their new keys.</summary>
+    public static StateRows RowsOf(ShellContext context, string service) =>
+        new(context.Store, service, () => Task.FromResult(false));
+
+    public async Task PutAsync()
+    {
+        ReadOnlyMemory<byte> value = arguments.Option("file") is { } file
+            ? await ValueFile.ReadAsync(context, file, token, MostStateBytes)
+            : arguments[arguments.Count - 1].Bytes;
+        value = AsUtf8(value);
+        if (!StateViews.IsJson(value.Span))
+            throw new ShellException("BadArgument", "the state is not JSON in UTF-8 or UTF-16; nothing was written");
+        await ChangeAsync(await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1)), value);
+    }
+
+    public async Task DeleteAsync() => await ChangeAsync(await FindAsync(arguments.Count), value: null);
+
+    public async Task RestoreAsync()
+    {
+        string path = TransferFile.PathOf(
+            arguments.Option("from") ?? throw new ShellException("BadOption", "--from must name the backup"));
+        using var backups = new NamedBackup(context, arguments, [path], token);
+        StateFilter filter = StateWords.FilterOf(arguments, hasKey: true, arguments.Count);
+        (StateAddress address, ReadOnlyMemory<byte> value) =
+            await NamedBackup.ReadAsync(async () => await FindInAsync(await backups.OpenAsync(), filter));
+        await ChangeAsync(WithId(address with { OldHash = null }), value);
+    }
+
+    /// <summary>Editors and shells of Windows put a mark before the text, and some write UTF-16.</summary>
+    private static ReadOnlyMemory<byte> AsUtf8(ReadOnlyMemory<byte> text) => text.Span switch
+    {
+        [0xef, 0xbb, 0xbf, ..] => text[3..],
+        [0xff, 0xfe, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, text[2..].ToArray()),
+        [0xfe, 0xff, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, text[2..].ToArray()),
+        _ => text,
+    };
+
+    private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(IBackup backup, StateFilter filter)
+    {
+        List<(StateAddress Address, RecordHead Head)> found = [];
+        await foreach (BackupRow row in backup.ReadAsync(token))
+        {
+            if (row.Family == ColumnFamily.Default && row.Key.Span.StartsWith("~orleans/"u8)
+                && StateAddress.Parse(row.Key.Span) is { } address && filter.Takes(address)
+                && RecordHead.Decode(row.Key, row.Value.ToArray()) is not (null, null) and var head)
+                found.Add((address, head));
+        }
+        if (StateWords.Only(found.Select(state => state.Address.Kind)) is null)
+            throw new ShellException("BadArgument", "the backup has no such state; nothing was written");
+        if (found[0].Head.Chunks is not { } chunks) return (found[0].Address, found[0].Head.Value!.Value);
+
+        byte[] value = new byte[chunks.ValueBytes];
+        (int next, byte[] key) = (0, chunks.KeyOf(0));
+        await foreach (BackupRow row in backup.ReadAsync(token))
+        {
+            if (!row.Key.Span.SequenceEqual(key) || row.Value.Length != value.AsSpan(chunks.RangeOf(next)).Length) continue;
+            row.Value.CopyTo(value.AsMemory(chunks.RangeOf(next)));
+            if (++next == chunks.Count) return (found[0].Address, value);
+            key = chunks.KeyOf(next);
+        }
+        throw new ShellException("Refused", "the backup lacks a part of this state; nothing was written");
+    }
+
+    private async Task<StateAddress> FindAsync(int words)
+    {
+        StateFilter filter = StateWords.FilterOf(arguments, hasKey: true, words);
+        var states = new StateBrowser(context.Store);
+        StateKind? kind = StateWords.Only(await states.ListAsync(filter, keysOnly: true, token: token)
+                .Select(row => row.Address.Kind).ToListAsync(token))
+            ?? StateWords.Only(await states.KindsAsync(filter, token).ToListAsync(token));
+        return WithId(new StateAddress(
+            kind ?? throw new ShellException("BadArgument", "no grain has such a state; state types lists them"),
+            filter.Key!));
+    }
+
+    private StateAddress WithId(StateAddress address) =>
+        address.IsShortened && ProviderKeys.Part(arguments[1].Bytes.Span) == address.Kind.Type
+        && ProviderKeys.Part(arguments[2].Bytes.Span) == address.Key
+            ? StateAddress.Of(address.Kind, arguments[1].Bytes.Span, arguments[2].Bytes.Span)
+            : address;
+
+    private async Task ChangeAsync(StateAddress address, ReadOnlyMemory<byte>? value)
+    {
+        StateRows rows = RowsOf(context, address.Kind.Service);
+        await rows.Layout.RequireMovedAsync(token);
+        // The row may be unreadable, which is a reason to replace it.
+        VersionedValue? row = await context.Store.ReadAsync(address.RowKey, default, token);
+        var expected = new RecordVersion(
+            arguments.IfVersion ?? row?.Version ?? 0, row is not null && RecordHead.HasChunks(row.Value.Span));
+        RecordWrite? write = value is { } bytes && context.States is { } silos
+            ? await silos.PutAsync(address, bytes, expected, token)
+            : null;
+        try
+        {
+            // The empty row keeps the state from coming back from another provider while it moves in.
+            write ??= await rows.ChangeAsync(
+                address, expected, new StateChange(value, StateFacts.None) { KeepsRow = true }, token);
+        }
+        catch (InvalidOperationException)
+        {
+            throw new ShellException("Refused", "the state has a unique index, and no running silo knows its class");
+        }
+        if (write.Value.Applied) context.Output.Ok();
+        else context.Output.Mismatch($"version={write.Value.Version.Number}");
+    }
+}

@@ -1,0 +1,77 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The verbs of <see cref="StateCommand"/> that only read.</summary>
+internal sealed class StateViews(ShellContext context, CommandArguments arguments, CancellationToken token)
+{
+    private readonly StateBrowser _states = new(context.Store);
+
+    public static bool IsJson(ReadOnlySpan<byte> value)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = int.MaxValue });
+            while (reader.Read()) continue;
+            return Utf8.IsValid(value);
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    public async Task TypesAsync()
+    {
+        SortedDictionary<string, (long Count, long Bytes)> kinds = new(StringComparer.Ordinal);
+        await foreach ((StateAddress address, KeyValueEntry row) in _states.ListAsync(
+            StateWords.FilterOf(arguments, hasKey: false, words: 1), keysOnly: false, token: token))
+        {
+            var head = RecordHead.Decode(row.Key, row.Value);
+            if ((head.Value?.Length ?? head.Chunks?.ValueBytes) is not { } bytes) continue;
+            (long count, long sum) = kinds.GetValueOrDefault(address.Kind.Prefix);
+            kinds[address.Kind.Prefix] = (count + 1, sum + bytes);
+        }
+        foreach ((string kind, (long count, long bytes)) in kinds)
+            context.Output.Line($"{StateWords.Describe(StateKind.Parse(kind))} count={count} bytes={bytes}");
+        context.Output.Line($"({kinds.Count} rows)");
+    }
+
+    public async Task ListAsync()
+    {
+        long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
+        StateFilter filter = StateWords.FilterOf(arguments, hasKey: false, arguments.Count);
+        // A grain may have several states, and a state that moves is found twice.
+        HashSet<string>? seen = await _states.KindsAsync(filter, token).Skip(1).AnyAsync(token) ? [] : null;
+        await foreach ((StateAddress address, KeyValueEntry row) in _states.ListAsync(filter, keysOnly: false, token: token))
+        {
+            if (address.OldHash is not null) seen ??= [];
+            if (RecordHead.Decode(row.Key, row.Value) is (null, null) || seen?.Add(address.Key) == false) continue;
+            if ((await _states.FindIdAsync(address, token)).Key is { } key) context.Output.Key(key);
+            else context.Output.Line($"{address.Key} (shortened)");
+            await context.Output.FlushIfFullAsync();
+            if (++count == limit) break;
+        }
+        context.Output.Line($"({count} rows)");
+    }
+
+    public async Task GetAsync()
+    {
+        StateAddress[] found = await _states
+            .ListAsync(StateWords.FilterOf(arguments, hasKey: true, arguments.Count), keysOnly: true, token: token)
+            .Select(row => row.Address).ToArrayAsync(token);
+        StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
+            ? await StateEdits.RowsOf(context, kind.Service).ReadAsync(found[0], token)
+            : null;
+        if (arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
+        if (record?.Value is not { } value) context.Output.Nil();
+        else if (!IsJson(value.Span)) context.Output.Line($"(binary, {value.Length} bytes)");
+        else
+            foreach (string line in Encoding.UTF8.GetString(value.Span).Split('\n'))
+                context.Output.Text(line.TrimEnd('\r').Replace('\t', ' '));
+    }
+}

@@ -1,0 +1,42 @@
+using System.Text;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>Turns the words of a command into parts of keys, and back.</summary>
+internal static class StateWords
+{
+    /// <summary>Reads <c>VERB [TYPE [KEY] [STATE]]</c>.</summary>
+    /// <param name="words">How many of the arguments name states.</param>
+    public static StateFilter FilterOf(CommandArguments arguments, bool hasKey, int words)
+    {
+        int name = hasKey ? 3 : 2;
+        return new StateFilter(NameOf(arguments.Option("service")), NameOf(arguments.Option("provider")),
+            words > 1 ? IdOf(arguments[1]) : null, words > name ? NameOf(arguments[name]) : null,
+            hasKey ? IdOf(arguments[2]) : null);
+    }
+
+    public static string? NameOf(Word? word) => word is { } name ? PartOf(name, ProviderKeys.Part(name.ToText("a name"))) : null;
+
+    public static string IdOf(Word word) => PartOf(word, ProviderKeys.Part(word.Bytes.Span));
+
+    public static string Name(string part) => Fields.Of(ProviderKeys.TextOf(part) ?? part);
+
+    public static string Id(string part) => ProviderKeys.BytesOf(part) is { } bytes ? Fields.Of(bytes) : part;
+
+    public static string Describe(StateKind kind) =>
+        $"type={Id(kind.Type)} state={Name(kind.Name)} provider={Name(kind.Provider)} service={Name(kind.Service)}";
+
+    /// <summary>Returns the only one of some kinds; null if there is none.</summary>
+    public static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
+    {
+        [] => null,
+        [var only] => only,
+        var several => throw new ShellException("BadArgument", "this fits several states; name the STATE, --provider or "
+            + $"--service: {string.Join(", ", several.Select(Describe))}"),
+    };
+
+    /// <summary>A shortened part is printed as it is stored, so it is also accepted so.</summary>
+    private static string PartOf(Word word, string escaped) =>
+        Encoding.Latin1.GetString(word.Bytes.Span) is var text && ProviderKeys.IsShortened(text) ? text : escaped;
+}
