@@ -47,6 +47,7 @@ public static class OrleansRaftMigrationExtensions
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainStorage)
             && name.Equals(service.ServiceKey)) is not { } other) return;
+        services.AddSingleton<IArrivingStates>(provider => provider.GetRequiredKeyedService<MoveStages>(name));
         // A cleared state keeps a row, so that reads do not fall through to its old value.
         services.AddStateStore(name, options => options.DeleteStateOnClear = false);
         services.AddKeyedSingleton(name, (provider, _) =>

@@ -28,6 +28,9 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     /// <summary>Orleans' script for streams on PostgreSQL; null if the silos need no streams.</summary>
     public string? StreamSchema { get; init; }
 
+    /// <summary>Whether the silos have an index, and a storage that moves in.</summary>
+    public bool HasIndex { get; init; }
+
     /// <param name="longestRun">The longest duration that will be measured.</param>
     public async Task StartAsync(TimeSpan longestRun, CancellationToken cancellationToken)
     {
@@ -39,7 +42,10 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
             gateways[i] = Ports.FreePort();
             int port = i == 0 ? primary : Ports.FreePort();
             StartSilo(
-                new ApplicationSilo(i, port, gateways[i], primary, _data.Path, database, StreamSchema is not null));
+                new ApplicationSilo(i, port, gateways[i], primary, _data.Path, database, StreamSchema is not null)
+                {
+                    HasIndex = HasIndex,
+                });
         }
         foreach (Process silo in _silos)
         {

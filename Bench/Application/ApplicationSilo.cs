@@ -16,6 +16,7 @@ internal sealed record ApplicationSilo(
 {
     public const string StepName = "application-silo";
     public const string RaftStorage = "Orleans.Raft";
+    public const string MovingStorage = "moving";
     public const string Ready = "ready";
     public const int Count = 3;
 
@@ -32,6 +33,8 @@ internal sealed record ApplicationSilo(
     public static IReadOnlyDictionary<string, (int Connections, int Queues)> AdoNetStreams { get; } =
         new (int Connections, int Queues)[] { (8, 3), (24, 3), (24, 8) }
             .ToDictionary(setting => $"ADO.NET, {setting.Queues} queues, {setting.Connections} connections a silo");
+
+    public bool HasIndex { get; init; }
 
     /// <summary>Runs the silo until its standard input ends, which it does when the parent process dies.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -69,6 +72,11 @@ internal sealed record ApplicationSilo(
             });
         }
         if (HasStreams) AddStreams(silo);
+        if (!HasIndex) return;
+        silo.AddStateIndex<IndexedState>("number", state => state.Number, unique: true)
+            .AddAdoNetGrainStorage(MovingStorage, options =>
+                (options.Invariant, options.ConnectionString) = ("Npgsql", ConnectionWith(AdoNetStorages.Values.Last())))
+            .MoveIntoOrleansRaft(MovingStorage);
     }
 
     private string ConnectionWith(string pool) =>

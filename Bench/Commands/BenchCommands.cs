@@ -23,6 +23,7 @@ internal static class BenchCommands
         GrainStateCommand.Create(options),
         GrainStateCommand.CreateStep(),
         StreamsCommand.Create(options),
+        StatesCommand.Create(options),
         StoreCommands.CreateTransactions(options),
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),

@@ -34,7 +34,7 @@ internal sealed class IndexKeeper(
         return (await rows.Catalog.ChangeAsync(catalog =>
             catalog.Find(index.Id) is { Stage: IndexStage.Building } now && now.After == index.After
             && now.Kinds.SequenceEqual(index.Kinds)
-                ? catalog with { Indexes = Array.ConvertAll(catalog.Indexes, one => one.Id == index.Id ? next : one) }
+                ? catalog.Update(next)
                 : catalog, token)).Find(index.Id);
     }
 
@@ -114,7 +114,7 @@ internal sealed class IndexKeeper(
             (StoreTransaction update, TiesChange ties, string? problem) = await PlanAsync(state, token);
             if (problem is not null) return problem;
             // The guard keeps entries from appearing after the index has been dropped.
-            update.RequireValue(state.GuardKey, CatalogRow.GuardOf(catalog, state.Kind)!);
+            update.RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!);
             if (!index.Shape.IsUnique) update.Delete(index.MarkKey(state));
             if ((await ties.AddTo(update).CommitAsync(token)).Conflict is not { } conflict) break;
             if (conflict.Key.Span.SequenceEqual(state.GuardKey))

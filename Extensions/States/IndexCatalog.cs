@@ -75,7 +75,8 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
 
     public static byte[] KeyOf(string service) => ProviderKeys.Encode($"{ProviderKeys.Root}indexes/{service}/catalog");
 
-    public StoredIndex? Find(IndexShape shape) => Array.Find(Indexes, index => index.Shape == shape);
+    /// <summary>The newest index of a shape. During a rebuild, its predecessor is still kept up.</summary>
+    public StoredIndex? Find(IndexShape shape) => Array.FindLast(Indexes, index => index.Shape == shape);
 
     public StoredIndex? Find(long id) => Array.Find(Indexes, index => index.Id == id);
 
@@ -87,8 +88,23 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         if (old is not null && added.Length == 0) return this;
         var index = new StoredIndex(
             old?.Id ?? Epoch + 1, shape, [.. added.Concat(old?.Kinds ?? []).Order(StringComparer.Ordinal)]);
-        return Reguard(added) with { Indexes = [.. Indexes.Where(other => other.Shape != shape), index] };
+        return Reguard(added) with { Indexes = [.. Indexes.Where(other => other.Id != index.Id), index] };
     }
+
+    /// <summary>Adds a successor. The oldest index of the shape stays until that is ready, so values stay unique.
+    /// </summary>
+    public IndexCatalog Rebuild(IndexShape shape)
+    {
+        if (Find(shape) is not { } newest) return this;
+        IndexCatalog rest = Indexes.Where(index => index.Shape == shape).Skip(1).Aggregate(this, (all, one) => all.Drop(one));
+        return rest.Reguard(newest.Kinds) with { Indexes = [.. rest.Indexes, new(rest.Epoch + 1, shape, newest.Kinds)] };
+    }
+
+    /// <summary>Stores the progress of a build, and drops the predecessors of an index that is ready.</summary>
+    public IndexCatalog Update(StoredIndex next) => Indexes
+        .Where(index => next.Stage == IndexStage.Ready && index.Shape == next.Shape && index.Id < next.Id)
+        .Aggregate(this with { Indexes = Array.ConvertAll(Indexes, index => index.Id == next.Id ? next : index) },
+            (all, old) => all.Drop(old));
 
     public IndexCatalog Drop(StoredIndex index) => Reguard(index.Kinds) with
     {

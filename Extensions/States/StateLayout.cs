@@ -80,11 +80,16 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         if (stage != LayoutStage.Moved) transaction.RequireAbsent(stage == LayoutStage.Old ? _key : address.OldRowKey);
     }
 
+    /// <summary>Whether the service has never had a state. Unlike <see cref="AdvanceAsync"/>, it writes nothing.
+    /// </summary>
+    public async ValueTask<bool> IsUnusedAsync(CancellationToken token) => _known == LayoutStage.Old
+        && !await HasOldRowsAsync(default, token) && await ReadAsync(token) == LayoutStage.Old;
+
     public async Task<bool> HasOldRowsAsync(Consistency consistency, CancellationToken token) =>
         await store.ScanAsync(_oldRows, new ScanOptions(Consistency: consistency, Limit: 1), token).AnyAsync(token);
 
     /// <summary>Moves all old rows, and ends the move. It must have begun.</summary>
-    /// <returns>How many rows there were.</returns>
+    /// <returns>How many rows this call has moved.</returns>
     public async Task<long> MoveAllAsync(CancellationToken token)
     {
         long count = 0;
@@ -96,22 +101,32 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
                 Value = found.Row.Value.Length <= MostBatchedBytes ? found.Row.Value.ToArray() : default,
             })).Chunk(PageRows))
         {
-            await Task.WhenAll(page.Chunk(BatchRows).Select(batch => MoveAsync(batch, token)));
-            count += page.Length;
+            count += (await Task.WhenAll(page.Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
         }
-        await EnterAsync(LayoutStage.Moved, token);
+        if (_known != LayoutStage.Moved) await EnterAsync(LayoutStage.Moved, token);
         return count;
     }
 
     /// <summary>Moves one row, unless it has moved. The move must have begun.</summary>
-    public async Task MoveAsync(StateAddress address, CancellationToken token)
+    /// <returns>Whether this call has moved it.</returns>
+    public async Task<bool> MoveAsync(StateAddress address, CancellationToken token)
     {
         byte[] old = address.OldRowKey;
-        // Only an import of old keys can give a state two rows. The new one then counts, and the old one stays.
-        while (await store.ReadAsync(old, default, token) is { } row
-            && await store.Transaction().RequireVersion(old, row.Version).RequireAbsent(address.RowKey).Delete(old)
-                .Put(address.RowKey, row.Value).UseReserve().CommitAsync(token) is { Conflict.Condition: 0 })
-            continue;
+        while (await store.ReadAsync(old, default, token) is { } row)
+        {
+            StoreTransaction move = store.Transaction().RequireVersion(old, row.Version).RequireAbsent(address.RowKey)
+                .Delete(old).Put(address.RowKey, row.Value).UseReserve();
+            try
+            {
+                // Only an import of old keys can give a state two rows. The new one then counts, and the old one stays.
+                if (await move.CommitAsync(token) is { Conflict: null or { Condition: 1 } } result) return result.Committed;
+            }
+            catch (OutcomeUnknownException)
+            {
+                // The next read shows the outcome, which is not that of the caller's own write.
+            }
+        }
+        return false;
     }
 
     private void Note(LayoutStage stage)
@@ -119,7 +134,7 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         lock (_lock) _known = stage > _known ? stage : _known;
     }
 
-    private async Task MoveAsync((StateAddress Address, KeyValueEntry Row)[] batch, CancellationToken token)
+    private async Task<int> MoveAsync((StateAddress Address, KeyValueEntry Row)[] batch, CancellationToken token)
     {
         StoreLimits limits = await store.GetLimitsAsync(token) ?? new StoreLimits();
         StoreTransaction all = store.Transaction();
@@ -131,8 +146,10 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
                 .Put(address.RowKey, row.Value);
             bytes += (2 * row.Value.Length) + (5 * row.Key.Length);
         }
-        if (bytes < limits.MaxBatchBytes / 2 && (await all.CommitAsync(token)).Committed) return;
-        foreach ((StateAddress address, _) in batch) await MoveAsync(address, token);
+        if (bytes < limits.MaxBatchBytes / 2 && (await all.CommitAsync(token)).Committed) return batch.Length;
+        int moved = 0;
+        foreach ((StateAddress address, _) in batch) moved += await MoveAsync(address, token) ? 1 : 0;
+        return moved;
     }
 
     private async Task TryAdvanceAsync()

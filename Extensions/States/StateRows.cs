@@ -19,7 +19,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
 
     public StateLayout Layout { get; } = new(store, service, isUpgraded);
 
-    public CatalogRow Catalog { get; } = new(store, service);
+    public IndexCatalogRow Catalog { get; } = new(store, service);
 
     /// <summary>Reads a state; null if it has no row.</summary>
     public async Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token)
@@ -90,10 +90,18 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         }, token);
         if (write is { Applied: true, Version.Number: not 0 })
             return write with { Version = write.Version with { OldStamp = change.Stamp } };
-        if (await Layout.ReadAsync(token) == LayoutStage.Old) return write;
+        if (!write.Applied) return await Layout.ReadAsync(token) == LayoutStage.Old ? write : null;
         // A delete without an answer counts as applied if the row is gone, but the row may have moved instead.
-        return write.Applied && !(await store.GetAsync(address.RowKey, default, token) is { } moved
-            && RecordHead.StampOf(moved.Span) == expected.OldStamp) ? write : null;
+        try
+        {
+            bool hasMoved = await store.GetAsync(address.RowKey, default, token) is { } moved
+                && RecordHead.StampOf(moved.Span) == expected.OldStamp;
+            return hasMoved ? null : write;
+        }
+        catch (UnavailableException failure)
+        {
+            throw new OutcomeUnknownException($"The state {address} may have been cleared.", failure);
+        }
     }
 
     private async Task<RecordWrite> ChangeNewAsync(
@@ -101,7 +109,6 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     {
         IndexCatalog catalog = Catalog.Known;
         byte[] guardKey = address.GuardKey;
-        byte[]? guard = CatalogRow.GuardOf(catalog, address.Kind);
         Action<StoreTransaction>? events =
             change.Events is null ? null : await change.Events.PrepareAsync(address.RowKey, expected.Number, token);
         List<string>? shared = null;
@@ -115,7 +122,8 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
                 throw new InvalidOperationException($"The state {address} has the unique index '{unknown.Shape.Name}', "
                     + "which this writer does not know. Nothing was written. Add the index here too, or drop it.");
             }
-            TiesChange? ties = guard is not null || indexes.Length > 0 || change.Facts.MayExpire
+            byte[]? guard = IndexCatalogRow.GuardOf(catalog, address.Kind);
+            TiesChange? ties = guard is not null || change.Facts.MayExpire
                 ? await PlanAsync(address, change, indexes, token, shared)
                 : null;
             RecordWrite write = await WriteAsync(address.RowKey, address, expected, change, transaction =>
@@ -130,9 +138,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
             bool isGuard = refusal.Key.Span.SequenceEqual(guardKey);
             StoredIndex? claimed = ties?.FindClaim(refusal);
             if (!isGuard && claimed is null && !refusal.Key.Span.SequenceEqual(address.TiesKey)) return write;
-            // In this order, the catalog is at least as new as the guard.
-            guard = (await store.GetAsync(guardKey, default, token))?.ToArray();
-            catalog = await Catalog.ReadAsync(token);
+            catalog = await (isGuard ? Catalog.KeepUpAsync(token) : Catalog.ReadAsync(token));
             if (claimed is not null && catalog.Find(claimed.Id) is { } index
                 && await IsSharedAsync(address, change, index, refusal.Key, token))
                 (shared ??= []).Add(Convert.ToHexString(refusal.Key.Span));
@@ -148,12 +154,12 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     {
         if (await store.GetAsync(entry, default, token) is not { } owner) return false;
         int start = index.Entries(service).Length;
-        return index.Stage != IndexStage.Ready && await ReadAsync(address, token) is { Value: { } stored }
+        bool hasHadIt = index.Stage != IndexStage.Ready && await ReadAsync(address, token) is { Value: { } stored }
             && change.FactsOf!(stored).Values[index.Shape]
-                .Any(value => entry.Span[start..].SequenceEqual(index.EntryOf(value, address)))
-            ? true
-            : throw new TakenValueException(
-                index.Shape.Name, address, StateAddress.Parse(owner.Span) ?? throw RowFormat.Unreadable(entry));
+                .Any(value => entry.Span[start..].SequenceEqual(index.EntryOf(value, address)));
+        if (hasHadIt) return true;
+        throw new TakenValueException(
+            index.Shape.Name, address, StateAddress.Parse(owner.Span) ?? throw RowFormat.Unreadable(entry));
     }
 
     private static StoredIndex[] IndexesOf(IndexCatalog catalog, StateAddress address)
@@ -195,17 +201,17 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     private Task<RecordWrite> WriteAsync(byte[] key, StateAddress address, RecordVersion expected, StateChange change,
         Action<StoreTransaction> more, CancellationToken token)
     {
-        if (change.Value is { } value)
-            return _records.WriteAsync(key, value, expected, token, change.Stamp, change.UseReserve, Also);
         // With events the row stays. If the answer is lost, only the row can tell that they were stored.
-        bool deletes = !change.KeepsRow && change.Events is null;
-        return _records.ClearAsync(key, expected, deletes, token, Also, change.Stamp);
+        bool deletes = change is { Value: null, KeepsRow: false, Events: null };
+        return change.Value is { } value
+            ? _records.WriteAsync(key, value, expected, token, change.Stamp, change.UseReserve, Also)
+            : _records.ClearAsync(key, expected, deletes, token, Also, change.Stamp);
 
         void Also(StoreTransaction transaction)
         {
             more(transaction);
             change.Require?.Invoke(transaction);
-            if (change.Value is null && address.IsShortened) transaction.Delete(address.IdKey);
+            if (deletes && address.IsShortened) transaction.Delete(address.IdKey);
             else if (address.WholeId is { } whole) transaction.Put(address.IdKey, whole);
         }
     }

@@ -28,7 +28,7 @@ internal enum MoveStage : byte
 /// Invariant: a write that went to one side alone is acknowledged only if the stage still allowed that afterwards. So
 /// whoever sees the next stage also sees that write.
 /// </remarks>
-internal sealed class MoveStages(IServiceProvider services, string name, MoveDirection direction)
+internal sealed class MoveStages(IServiceProvider services, string name, MoveDirection direction) : IArrivingStates
 {
     private static readonly ReadOnlyMemory<byte> Present = "1"u8.ToArray();
 
@@ -58,10 +58,15 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         MoveStage stage = await Store.GetAsync(StageKey, default, token) is not { } row ? await CreateAsync(token)
             : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
             : throw RowFormat.Unreadable(StageKey);
+        if (direction == MoveDirection.In && !_hasLeftPrepared && stage > MoveStage.Prepared && await MirrorsAsync(token))
+            throw Outdated();
         if (stage > MoveStage.Prepared) _hasLeftPrepared = true;
         if (stage == MoveStage.Finished) _isFinished = true;
         return stage;
     }
+
+    public async ValueTask<bool> HaveArrivedAsync(CancellationToken token) =>
+        _isFinished || await ReadAsync(token) == MoveStage.Finished;
 
     public async ValueTask<bool> IsPreparedAsync(CancellationToken token) =>
         !_hasLeftPrepared && await ReadAsync(token) == MoveStage.Prepared;
@@ -95,10 +100,27 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         return true;
     }
 
+    /// <summary>Runs the steps after a write. Their failure must not say that nothing was changed.</summary>
+    public static async Task<T> AfterWriteAsync<T>(Func<Task<T>> steps)
+    {
+        try
+        {
+            return await steps();
+        }
+        catch (KeyValueException failure) when (failure is not OutcomeUnknownException)
+        {
+            throw new OutcomeUnknownException($"The write has reached only one of two providers. {failure.Message}", failure);
+        }
+    }
+
     /// <summary>After the move, rows are deleted for good. A delayed import must not bring one back.</summary>
     public void RequireMoving(StoreTransaction import) => import.RequireValue(StageKey, Encode(MoveStage.Moving));
 
     private static byte[] Encode(MoveStage stage) => [(byte)stage];
+
+    private InvalidOperationException Outdated() => new($"The store has had states of the grain storage '{name}' before, "
+        + "which would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. If not, begin "
+        + "with a new store.");
 
     private Task<CompareAndSetResult> AdvanceAsync(MoveStage? from, MoveStage to, CancellationToken token) =>
         Store.CompareAndSetAsync(
@@ -114,9 +136,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         }
         else if (await Store.GetAsync(StageKey, default, token) is null)
         {
-            throw new InvalidOperationException($"The store has states of the grain storage '{name}' already, which "
-                + "would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. If not, "
-                + "begin with a new store.");
+            throw Outdated();
         }
         return await ReadAsync(token);
     }

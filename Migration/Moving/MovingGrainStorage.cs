@@ -67,14 +67,16 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
             await change(other);
             _fromOther.AddOrUpdate(grainState, null);
             // If the move has begun meanwhile, an import may have missed this write.
-            if (!await _stages.IsPreparedAsync(token)) await TakeOverAsync(state, grainState, token);
+            await MoveStages.AfterWriteAsync(async () =>
+                await _stages.IsPreparedAsync(token) ? grainState.ETag : await TakeOverAsync(state, grainState, token));
             return;
         }
         if (_fromOther.TryGetValue(grainState, out _)) await TakeOverAsync(state, grainState, token);
         else if (string.IsNullOrEmpty(grainState.ETag)) await ImportIfMissingAsync<T>(state, token);
         await change(Own);
-        if (_stages.Direction == MoveDirection.Out && await _stages.MirrorsAsync(token))
-            await Pairs.ExportAsync<T>(state, writes: true, token);
+        if (_stages.Direction == MoveDirection.In) return;
+        await MoveStages.AfterWriteAsync(async () =>
+            await _stages.MirrorsAsync(token) ? await Pairs.ExportAsync<T>(state, writes: true, token) : default);
     }
 
     private async Task ImportIfMissingAsync<T>(StateRecord state, CancellationToken token)
@@ -86,14 +88,15 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
 
     /// <summary>Exchanges the other provider's ETag for the store's, unless somebody has written the state since.
     /// </summary>
-    private async Task TakeOverAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
+    private async Task<string?> TakeOverAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
-        (PairOutcome outcome, RecordVersion version, string? etag) =
-            await Pairs.ImportAsync<T>(state, writes: true, token);
+        // Writing even an equal state refuses an import that has read an earlier one and is still on its way.
+        (PairOutcome outcome, RecordVersion version, string? etag) = await Pairs.ImportAsync<T>(
+            state, writes: true, token, evenIfEqual: await _stages.ReadAsync(token) == MoveStage.Moving);
         if (outcome == PairOutcome.Newer || (etag ?? "") != (grainState.ETag ?? ""))
             throw state.Conflict(etag ?? version.ETag, grainState.ETag);
-        grainState.ETag = version.ETag;
         _fromOther.Remove(grainState);
+        return grainState.ETag = version.ETag;
     }
 
     private void RefuseStagedEvents<T>(StateRecord state, IGrainState<T> grainState)

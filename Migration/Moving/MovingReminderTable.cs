@@ -96,17 +96,22 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     private async Task<T> ChangeAsync<T>(
         GrainId grain, string name, Func<IReminderTable, Task<T>> change, CancellationToken token)
     {
-        if (await stages.IsPreparedAsync(token))
+        if (!await stages.IsPreparedAsync(token)) return await ChangeOwnAsync();
+        T early = await change(other);
+        // If the move has begun meanwhile, an import may have missed this change.
+        return await MoveStages.AfterWriteAsync(async () => await stages.IsPreparedAsync(token) ? early : await ChangeOwnAsync());
+
+        async Task<T> ChangeOwnAsync()
         {
-            T early = await change(other);
-            // If the move has begun meanwhile, an import may have missed this change.
-            if (await stages.IsPreparedAsync(token)) return early;
+            await ImportAsync(grain, name, token);
+            T result = await change(Own);
+            return await MoveStages.AfterWriteAsync(async () =>
+            {
+                if (stages.Direction == MoveDirection.Out && await stages.MirrorsAsync(token))
+                    await ExportAsync(grain, name, token);
+                return result;
+            });
         }
-        await ImportAsync(grain, name, token);
-        T result = await change(Own);
-        if (stages.Direction == MoveDirection.Out && await stages.MirrorsAsync(token))
-            await ExportAsync(grain, name, token);
-        return result;
     }
 
     private async Task ImportAsync(GrainId grain, string name, CancellationToken token)

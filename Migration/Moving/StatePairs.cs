@@ -32,7 +32,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
     /// <param name="writes">If false, only compares.</param>
     /// <returns>Also the version of the store's row, and the other provider's ETag.</returns>
     public async Task<(PairOutcome Outcome, RecordVersion Version, string? OtherETag)> ImportAsync<T>(
-        StateRecord state, bool writes, CancellationToken token)
+        StateRecord state, bool writes, CancellationToken token, bool evenIfEqual = false)
     {
         while (true)
         {
@@ -41,7 +41,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             if (own is not null && RecordHead.StampOf(own.Head.Value.Span) >> 16 != ImportMark)
                 return (PairOutcome.Newer, version, null);
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
-            if (AreEqual(state, own, theirs))
+            if (!evenIfEqual && AreEqual(state, own, theirs))
                 return (theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing, version, theirs.ETag);
             if (!writes) return (PairOutcome.Different, version, theirs.ETag);
 

@@ -31,6 +31,7 @@ public class ReferenceTableTests
         ["Streaming"] = ["Extensions", "Seeds", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
         ["Journaling"] = ["Server", "Microsoft.Orleans.Journaling", "Microsoft.Orleans.DurableJobs"],
         ["EventSourcing"] = ["Server", "Microsoft.Orleans.EventSourcing"],
+        ["Migration"] = ["Server", "StackExchange.Redis"],
         ["Aspire.Library"] = [],
         ["Client"] = ["Client.Library", "Shell", "Backups.S3", "CommandLine"],
         ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Seeds", "Extensions", "Microsoft.Orleans.Client",

@@ -18,11 +18,26 @@ internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type 
         var types = services.GetRequiredService<GrainTypeResolver>();
         return [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
             .Where(grain => !grain.ContainsGenericParameters)
-            .SelectMany(grain => StatesOf(grain).Select(state => new DeclaredState(
-                grain, types.GetGrainType(grain), state.Class, state.Name,
-                string.IsNullOrWhiteSpace(state.Provider) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : state.Provider)))
-            .Distinct()];
+            .SelectMany(grain => Of(grain, types.GetGrainType(grain))).Distinct()];
     }
+
+    /// <summary>Finds the states of one grain type, which may have type arguments.</summary>
+    public static IEnumerable<DeclaredState> FindOf(GrainType type, IServiceProvider services)
+    {
+        try
+        {
+            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain) ? Of(grain, type) : [];
+        }
+        catch (Exception failure) when (failure is TypeLoadException or InvalidOperationException or ArgumentException)
+        {
+            // The type's arguments are classes that this silo does not have, so it cannot have such a grain.
+            return [];
+        }
+    }
+
+    private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) => StatesOf(grain).Select(state => new DeclaredState(
+        grain, type, state.Class, state.Name,
+        string.IsNullOrWhiteSpace(state.Provider) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : state.Provider));
 
     private static IEnumerable<(Type Class, string Name, string? Provider)> StatesOf(Type grain)
     {

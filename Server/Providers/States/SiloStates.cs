@@ -9,7 +9,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>What this silo knows about its service's states: their addresses, classes and rules.</summary>
-internal sealed class SiloStates(IServiceProvider services, IEnumerable<StateRules> allRules)
+internal sealed class SiloStates(
+    IServiceProvider services, IEnumerable<StateRules> allRules, IEnumerable<IArrivingStates> arriving)
 {
     private static readonly Version NewLayoutSince = new(0, 3, 0);
 
@@ -29,7 +30,7 @@ internal sealed class SiloStates(IServiceProvider services, IEnumerable<StateRul
     public StateRules<T>? RulesOf<T>() => (StateRules<T>?)_rules.GetValueOrDefault(typeof(T));
 
     /// <summary>Null if no grain class here shows such a state.</summary>
-    public StateRules? RulesOf(StateKind kind) => Array.Find(Declared, state => state.Kind == kind).Class is not { } type
+    public StateRules? RulesOf(StateKind kind) => ClassOf(kind) is not { } type
         ? null
         : _rules.GetValueOrDefault(type)
             ?? (StateRules)Activator.CreateInstance(typeof(StateRules<>).MakeGenericType(type))!;
@@ -54,14 +55,23 @@ internal sealed class SiloStates(IServiceProvider services, IEnumerable<StateRul
             ? new IndexKeeper(Rows, index, (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])
             : null;
 
+    /// <summary>Whether no states are still to come from another provider.</summary>
+    public async ValueTask<bool> HasAllAsync(CancellationToken token)
+    {
+        foreach (IArrivingStates source in arriving)
+            if (!await source.HaveArrivedAsync(token)) return false;
+        return true;
+    }
+
     /// <summary>
     /// Puts a class's indexes into the catalog, and builds the first page of each, which is all in a new store. A silo
-    /// does that once, so that a dropped index stays away. Before the states have moved, it does nothing.
+    /// does that once, so that a dropped index stays away. Until all states are in the store, and have
+    /// their new keys, it does nothing.
     /// </summary>
     /// <param name="kind">Is covered, beside those that the grain classes show.</param>
     public async ValueTask RegisterAsync(StateRules rules, StateKind? kind, CancellationToken token)
     {
-        if (!rules.Shapes.Any() || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
+        if (!rules.Shapes.Any() || !await HasAllAsync(token) || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
         (Type, StateKind?) key = (rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
         Lazy<Task> work = _registered.GetOrAdd(key, _ => new(() => Task.Run(() => AddIndexesAsync(rules, kind))));
         try
@@ -77,10 +87,21 @@ internal sealed class SiloStates(IServiceProvider services, IEnumerable<StateRul
         }
     }
 
+    private Type? ClassOf(StateKind kind)
+    {
+        if (Array.Find(Declared, state => state.Kind == kind).Class is { } declared) return declared;
+        return OptionsOf(kind) is not null && ProviderKeys.BytesOf(kind.Type) is [_, ..] type
+            ? DeclaredState.FindOf(new GrainType(type), services)
+                .FirstOrDefault(state => KindOf(state.Provider, state.GrainType, state.Name) == kind)?.StateClass
+            : null;
+    }
+
     private async Task AddIndexesAsync(StateRules rules, StateKind? kind)
     {
-        string[] kinds = [.. Declared.Where(state => state.Class == rules.Class).Select(state => state.Kind.Prefix)
-            .Concat(kind is { } one ? [one.Prefix] : []).Distinct()];
+        // Only the store knows the type arguments of generic grains.
+        List<StateKind> stored = await new StateBrowser(Rows.Store).KindsAsync(new(_service), default).ToListAsync();
+        string[] kinds = [.. Declared.Select(state => state.Kind).Concat(stored).Where(known => ClassOf(known) == rules.Class)
+            .Concat(kind is { } one ? [one] : []).Select(covered => covered.Prefix).Distinct()];
         await Rows.Catalog.ChangeAsync(
             catalog => rules.Shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
         foreach (IndexShape shape in rules.Shapes)
@@ -107,3 +128,9 @@ internal sealed class SiloStates(IServiceProvider services, IEnumerable<StateRul
 
 /// <summary>A grain storage in the store. Its key among the services is its name as a part of a key.</summary>
 internal sealed record GrainStorageName(string Name);
+
+/// <summary>States that move in from another provider.</summary>
+internal interface IArrivingStates
+{
+    ValueTask<bool> HaveArrivedAsync(CancellationToken token);
+}

@@ -18,6 +18,7 @@ internal sealed class StateQueries(SiloStates states)
     {
         if (states.OptionsOf(kind) is null) return null;
         byte[]? start = after is null ? null : [.. ProviderKeys.Encode(kind.Prefix), .. ParsePlace(after)];
+        if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
         StateAddress[] found = await new StateBrowser(Rows.Store).ScanAsync(kind.Prefix, keysOnly: true, start, token)
             .Select(row => row.Address).Take(PageStates).ToArrayAsync(token);
@@ -29,6 +30,9 @@ internal sealed class StateQueries(SiloStates states)
     {
         if (states.RulesOf<T>() is not { } rules
             || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not ({ } shape, var valueOf)) return null;
+        if (!await states.HasAllAsync(token))
+            throw new UnavailableException($"The index '{shape.Name}' is built once the states have finished moving in.");
+        if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
         await states.RegisterAsync(rules, kind: null, token);
         for (StoredIndex? index = Rows.Catalog.Known.Find(shape); ;)
@@ -38,11 +42,10 @@ internal sealed class StateQueries(SiloStates states)
             if (states.KeeperOf(index) is not { } keeper) return null;
             await keeper.ResolveMarksAsync(token);
             StoredIndex used = index;
-            // The state may have changed since its entry was read.
-            StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token), (state, address, entry) =>
-                state is not null && IndexValues.EncodeAll(valueOf(state)).Any(value =>
-                    value.AsSpan().SequenceCompareTo(query.First) >= 0 && value.AsSpan().SequenceCompareTo(query.Before) < 0
-                    && used.EntryOf(value, address).SequenceEqual(entry)), token);
+            StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token),
+                (state, address, entry) => state is not null
+                    && Matches(IndexValues.EncodeAll(valueOf(state)), query, value => used.EntryOf(value, address).SequenceEqual(entry)),
+                token);
             if (query.FindsOne && page.States.Length > 0) return new StatePage<T>(page.States[..1], Next: null);
 
             // What is missing counts only if the index was complete all the while.
@@ -51,6 +54,11 @@ internal sealed class StateQueries(SiloStates states)
                 return page;
         }
     }
+
+    /// <summary>A state may have changed since its entry was read. Then any of its values may match.</summary>
+    private static bool Matches(byte[][] values, IndexQuery query, Predicate<byte[]> isOfEntry) =>
+        (Array.FindAll(values, isOfEntry) is [_, ..] found ? found : values).Any(value =>
+            value.AsSpan().SequenceCompareTo(query.First) >= 0 && value.AsSpan().SequenceCompareTo(query.Before) < 0);
 
     private static StoredIndex RequireReady(StoredIndex? index, IndexShape shape) => index switch
     {
@@ -115,7 +123,7 @@ internal sealed class StateQueries(SiloStates states)
     {
         try
         {
-            return states.OptionsOf(address.Kind)!.GrainStorageSerializer.Deserialize<T>(value);
+            return states.OptionsOf(address.Kind)!.GrainStorageSerializer.Deserialize<T>(new BinaryData(value));
         }
         catch (Exception failure)
         {

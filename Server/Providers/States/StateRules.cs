@@ -40,5 +40,5 @@ internal sealed class StateRules<T> : StateRules
     }
 
     public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
-        FactsOf(options.GrainStorageSerializer.Deserialize<T>(stored));
+        FactsOf(options.GrainStorageSerializer.Deserialize<T>(new BinaryData(stored)));
 }

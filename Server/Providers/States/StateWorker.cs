@@ -60,7 +60,14 @@ internal sealed partial class StateWorker(SiloStates states, IHostApplicationLif
         if (await layout.AdvanceAsync(token) == LayoutStage.Old) return;
         await AloneAsync("layout", async () =>
         {
-            if (await layout.MoveAllAsync(token) is > 0 and var count) LogMoved(logger, count);
+            if (await layout.MoveAllAsync(token) is not (> 0 and var count)) return;
+            LogMoved(logger, count);
+            // Rows that were imported after the move have no entries.
+            if (stage == LayoutStage.Moved)
+            {
+                await Rows.Catalog.ChangeAsync(catalog => catalog.Indexes.Select(index => index.Shape).Distinct()
+                    .Aggregate(catalog, (all, shape) => all.Rebuild(shape)), token);
+            }
         }, token);
     }
 

@@ -41,16 +41,17 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         context.Output.Line($"OK ({rows} states and entries)");
     }
 
-    public Task RebuildAsync() => ChangeAsync((catalog, index) => catalog.Drop(index).Add(index.Shape, index.Kinds));
+    public Task RebuildAsync() => ChangeAsync((catalog, shape) => catalog.Rebuild(shape));
 
-    public Task DropAsync() => ChangeAsync((catalog, index) => catalog.Drop(index));
+    public Task DropAsync() => ChangeAsync((catalog, shape) =>
+        catalog.Indexes.Where(index => index.Shape == shape).Aggregate(catalog, (rest, index) => rest.Drop(index)));
 
-    private async Task ChangeAsync(Func<IndexCatalog, StoredIndex, IndexCatalog> change)
+    private async Task ChangeAsync(Func<IndexCatalog, IndexShape, IndexCatalog> change)
     {
         foreach ((string service, StoredIndex found) in await FindAsync())
         {
-            var row = new CatalogRow(context.Store, service);
-            await row.ChangeAsync(catalog => catalog.Find(found.Id) is { } index ? change(catalog, index) : catalog, token);
+            var row = new IndexCatalogRow(context.Store, service);
+            await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
             await row.KeepUpAsync(token);
         }
         context.Output.Ok();
@@ -64,7 +65,7 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         List<(string Service, StoredIndex Index)> found = (await ReadAllAsync())
             .FindAll(one => one.Index.Shape.Name == name && (type ?? one.Index.Shape.Class) == one.Index.Shape.Class);
         return found.DistinctBy(one => (one.Service, one.Index.Shape.Class)).Count() == 1
-            ? found
+            ? [.. found.GroupBy(one => one.Index.Shape).Select(same => same.Last())]
             : throw new ShellException("BadArgument", found.Count == 0
                 ? "there is no such index; state indexes lists them"
                 : "several indexes have this name; name the CLASS or --service");
@@ -78,7 +79,7 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         {
             string service = ProviderKeys.Describe(row.Key[Layouts.Length..]);
             if ((StateWords.NameOf(arguments.Option("service")) ?? service) != service) continue;
-            all.AddRange((await new CatalogRow(context.Store, service).ReadAsync(token)).Indexes.Select(index => (service, index)));
+            all.AddRange((await new IndexCatalogRow(context.Store, service).ReadAsync(token)).Indexes.Select(index => (service, index)));
         }
         return all;
     }

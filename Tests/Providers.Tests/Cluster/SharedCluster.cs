@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Shell;
@@ -76,12 +77,16 @@ public sealed class SharedCluster : IAsyncLifetime
         Client.GetStreamProvider(provider).GetStream<T>(space, Guid.NewGuid());
 
     /// <summary>Runs a line of the shell, and returns its output.</summary>
-    public async Task<string> RunAsync(string line)
+    public Task<string> RunAsync(string line) => RunAsync(Client.ServiceProvider, line);
+
+    public static async Task<string> RunAsync(IServiceProvider client, string line)
     {
         using MemoryStream input = new(Encoding.UTF8.GetBytes(line)), output = new();
-        IServiceProvider client = Client.ServiceProvider;
         await new ShellSession(client.GetRequiredService<IKeyValueStore>(),
-            client.GetRequiredService<IClusterAdministration>(), null, null, new()).RunAsync(input, output);
+            client.GetRequiredService<IClusterAdministration>(), null, null, new())
+        {
+            States = client.GetRequiredService<IStateEditor>(),
+        }.RunAsync(input, output);
         return Encoding.UTF8.GetString(output.ToArray()).TrimEnd();
     }
 

@@ -82,6 +82,29 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     }
 
     [Fact]
+    public async Task A_delayed_import_does_not_undo_a_clear_that_began_before_the_move()
+    {
+        GrainState<Note> state = await ReadAsync(_moving);
+        await ChangeAsync(_moving, state, "old");
+        TaskCompletionSource hasRead = new(), isCleared = new();
+        Task<string?>? reading = null;
+        _other.BeforeChange = async () =>
+        {
+            await _stages.BeginAsync(default);
+            _other.AfterRead = () =>
+            {
+                hasRead.SetResult();
+                return isCleared.Task;
+            };
+            reading = TextAsync(_moving);
+            await hasRead.Task;
+        };
+        await ChangeAsync(_moving, state, null);
+        isCleared.SetResult();
+        Assert.Null(await reading!);
+    }
+
+    [Fact]
     public async Task A_store_with_states_of_its_own_refuses_to_hide_them()
     {
         await ChangeAsync(StorageOf(_name), new(), "current");

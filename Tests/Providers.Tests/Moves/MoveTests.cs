@@ -80,7 +80,7 @@ public sealed class MoveTests
         ];
         foreach (INoteGrain note in notes) await WriteAsync(note, $"{note.GetGrainId()}");
         await WriteAsync(Grains.GetGrain<IIntegerNote>(4), new string('x', 1_500_000));
-        await Grains.GetGrain<ITransactionalNote>("t").Append("a");
+        await Grains.GetGrain<ITransactionalNote>("t", typeof(TransactionalNote).FullName).Append("a");
         foreach (string name in new[] { "kept", "removed", "later" }) await RemindAsync(name);
 
         await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
@@ -154,7 +154,7 @@ public sealed class MoveTests
     private async Task CheckAsync(string transactional, string reminders)
     {
         await CheckAsync();
-        Assert.Equal(transactional, await Grains.GetGrain<ITransactionalNote>("t").Append("b"));
+        Assert.Equal(transactional, await Grains.GetGrain<ITransactionalNote>("t", typeof(TransactionalNote).FullName).Append("b"));
         Assert.Equal(reminders, string.Join(' ',
             (await Reminders.ReadRows(Reminded)).Reminders.Select(entry => entry.ReminderName).Order()));
     }

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Processes;
 
-namespace Orleans.Raft.Chaos.Streams;
+namespace Orleans.Raft.Chaos.Providers;
 
 /// <summary>Three silo processes.</summary>
 internal sealed class Silos : IDisposable
@@ -16,7 +16,10 @@ internal sealed class Silos : IDisposable
     private readonly int[] _ports = [.. Enumerable.Range(0, 3 * Count).Select(_ => Ports.FreePort())];
     private readonly ShellProcess?[] _silos = new ShellProcess?[Count];
 
-    public string Folder { get; } = Directory.CreateTempSubdirectory("chaos-streams-").FullName;
+    /// <summary>Whether silos that start from now on have the ordinary index too, as after a deployment.</summary>
+    public bool HaveSecondIndex { get; set; }
+
+    public string Folder { get; } = Directory.CreateTempSubdirectory("chaos-providers-").FullName;
 
     public string Seeds => string.Join(',', _ports[..Count].Select(port => $"127.0.0.1:{port}"));
 
@@ -25,10 +28,15 @@ internal sealed class Silos : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning)
             .AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
-        builder.UseOrleans(
-            silo => silo.UseOrleansRaft().AddOrleansRaftStreams(Provider, options => options.CacheBytes = 2000)
-            .UseOrleansRaftDurableJobs(options => options.ShardCheckInterval = TimeSpan.FromSeconds(5))
-            .AddOrleansRaftEventStoreAsDefault(options => options.SnapshotEvery = 50));
+        builder.UseOrleans(silo =>
+        {
+            silo.UseOrleansRaft().AddOrleansRaftStreams(Provider, options => options.CacheBytes = 2000)
+                .UseOrleansRaftDurableJobs(options => options.ShardCheckInterval = TimeSpan.FromSeconds(5))
+                .AddOrleansRaftEventStoreAsDefault(options => options.SnapshotEvery = 50)
+                .AddStateIndex<Seat>("number", seat => seat.Number, unique: true);
+            if (builder.Configuration[nameof(HaveSecondIndex)] == bool.TrueString)
+                silo.AddStateIndex<Seat>("colour", seat => seat.Colour);
+        });
         using IHost host = builder.Build();
         await host.StartAsync();
         Console.WriteLine("ready");
@@ -58,6 +66,7 @@ internal sealed class Silos : IDisposable
     {
         ProcessStartInfo start = ProgramFiles.Command(typeof(Silos).Assembly.Location, ["silo"]);
         start.WorkingDirectory = Folder;
+        start.Environment[nameof(HaveSecondIndex)] = $"{HaveSecondIndex}";
         start.Environment["OrleansRaft__Name"] = $"silo-{silo}";
         start.Environment["OrleansRaft__DataDirectory"] = Path.Combine(Folder, $"silo-{silo}");
         start.Environment["OrleansRaft__Seeds"] = Seeds;

@@ -5,7 +5,7 @@ using Orleans.Journaling;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 
-namespace Orleans.Raft.Chaos.Streams;
+namespace Orleans.Raft.Chaos.Providers;
 
 [GenerateSerializer]
 internal sealed record Delivery(int Number, long Sequence);

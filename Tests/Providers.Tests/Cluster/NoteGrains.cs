@@ -95,3 +95,9 @@ public sealed class TransactionalNote([TransactionalState("kept")] ITransactiona
 {
     public Task<string> Append(string text) => state.PerformUpdate(note => note.Text += text);
 }
+
+public sealed class ApartNote([TransactionalState("apart", "own")] ITransactionalState<Note> state)
+    : Grain, ITransactionalNote
+{
+    public Task<string> Append(string text) => state.PerformUpdate(note => note.Text += text);
+}

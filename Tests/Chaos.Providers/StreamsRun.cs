@@ -3,9 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Storage;
 
-namespace Orleans.Raft.Chaos.Streams;
+namespace Orleans.Raft.Chaos.Providers;
 
 /// <summary>Publishes while silos end and start, and then checks every subscriber.</summary>
 internal sealed class StreamsRun(Silos silos)
@@ -38,7 +37,7 @@ internal sealed class StreamsRun(Silos silos)
         string? problem = await MakeFaultsAsync(rounds);
         await stop.CancelAsync();
         await producing;
-        problem ??= await UntilFineAsync(async () =>
+        problem ??= await Checks.UntilFineAsync(async () =>
             (await Task.WhenAll(_streams.Select(stream => stream.CheckAsync())))
                 .FirstOrDefault(found => found is not null));
         var inspector = new StreamInspector(host.Services.GetRequiredService<IKeyValueStore>());
@@ -50,25 +49,6 @@ internal sealed class StreamsRun(Silos silos)
         silos.Dispose();
         if (problem is null) Directory.Delete(silos.Folder, recursive: true);
         return problem is null;
-    }
-
-    /// <summary>Checks until nothing is wrong, and returns the last problem if that takes too long.</summary>
-    private static async Task<string?> UntilFineAsync(Func<Task<string?>> check)
-    {
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(Period * 5))
-        {
-            string? problem;
-            try
-            {
-                problem = await check();
-            }
-            catch (Exception failure)
-                when (failure is OrleansException or TimeoutException or InconsistentStateException)
-            {
-                problem = failure.Message;
-            }
-            if (problem is null || watch.Elapsed > Silos.Deadline) return problem;
-        }
     }
 
     private async Task<string?> MakeFaultsAsync(int rounds)
@@ -91,7 +71,7 @@ internal sealed class StreamsRun(Silos silos)
     private Task<string?> WaitForProgressAsync()
     {
         int[] wanted = Array.ConvertAll(_streams, stream => stream.AtClient + EventsBetweenFaults);
-        return UntilFineAsync(() => Task.FromResult(Enumerable.Range(0, Streams)
+        return Checks.UntilFineAsync(() => Task.FromResult(Enumerable.Range(0, Streams)
             .Where(n => _streams[n].AtClient < wanted[n]).Select(n => $"s{n} does not move on").FirstOrDefault()));
     }
 
@@ -103,8 +83,7 @@ internal sealed class StreamsRun(Silos silos)
             {
                 await stream.ProduceAsync();
             }
-            catch (Exception failure) when (failure is KeyValueException or OrleansException or TimeoutException
-                or OperationCanceledException or InconsistentStateException)
+            catch (Exception failure) when (Checks.IsExpected(failure))
             {
                 Interlocked.Increment(ref _failedCalls);
             }

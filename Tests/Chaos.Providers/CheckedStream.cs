@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Orleans.Streams;
 
-namespace Orleans.Raft.Chaos.Streams;
+namespace Orleans.Raft.Chaos.Providers;
 
 /// <summary>One stream, with its producer and its three subscribers.</summary>
 /// <param name="usesOutbox">If false, the client publishes.</param>

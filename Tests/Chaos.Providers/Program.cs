@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Orleans.Raft.Chaos.Streams;
+using Orleans.Raft.Chaos.Providers;
 using Orleans.Raft.CommandLine;
 
 var rounds = new Option<int>("--rounds") { Description = "How often one silo is ended.", DefaultValueFactory = _ => 2 };
@@ -12,4 +12,11 @@ root.SetAction(async (parsed, _) =>
 var silo = new Command("silo", "Runs one silo, until its standard input has a line or ends.");
 silo.SetAction((_, _) => Silos.ServeAsync());
 root.Add(silo);
+var indexes = new Command("indexes", "Kills silos and splits groups under indexed writes and the build of an index.");
+indexes.SetAction(async (_, _) =>
+{
+    using var silos = new Silos();
+    return await new IndexesRun(silos).RunAsync() ? 0 : 1;
+});
+root.Add(indexes);
 return await StrictCommandLine.RunAsync(root, args);

@@ -5,12 +5,13 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>Reads and changes one service's <see cref="IndexCatalog"/>, and remembers the latest that it has seen.
 /// </summary>
-internal sealed class CatalogRow(IKeyValueStore store, string service)
+internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
 {
     private const int GuardsPerWrite = 512;
 
     private readonly byte[] _key = IndexCatalog.KeyOf(service);
     private readonly Lock _lock = new();
+    private Task _upkeep = Task.CompletedTask;
     private volatile Seen _seen = new(IndexCatalog.Empty, 0);
 
     /// <summary>The catalog, or an earlier one.</summary>
@@ -47,10 +48,27 @@ internal sealed class CatalogRow(IKeyValueStore store, string service)
     /// </summary>
     public async Task<IndexCatalog> KeepUpAsync(CancellationToken token)
     {
-        while (true)
+        IndexCatalog catalog;
+        while ((catalog = await ReadAsync(token)).NeedsUpkeep)
         {
-            Seen seen = await SeeAsync(default, token);
-            if (!seen.Catalog.NeedsUpkeep) return seen.Catalog;
+            Task shared;
+            lock (_lock) shared = _upkeep = _upkeep.IsCompleted ? Task.Run(() => DoUpkeepAsync(default), default) : _upkeep;
+            try
+            {
+                await shared.WaitAsync(token);
+            }
+            catch (OutcomeUnknownException)
+            {
+                // Every step may be repeated. The caller must not take this for the outcome of its own write.
+            }
+        }
+        return catalog;
+    }
+
+    private async Task DoUpkeepAsync(CancellationToken token)
+    {
+        while (await SeeAsync(default, token) is { Catalog.NeedsUpkeep: true } seen)
+        {
             if (Array.Find(seen.Catalog.Kinds, kind => !kind.AreGuardsWritten) is { } due)
             {
                 if (!await TryWriteGuardsAsync(seen, StateKind.Parse(due.Prefix), token)) continue;
@@ -72,7 +90,7 @@ internal sealed class CatalogRow(IKeyValueStore store, string service)
         foreach (int[] buckets in Enumerable.Range(0, StateKind.Buckets).Chunk(GuardsPerWrite))
         {
             // Without this condition, a slow silo could give the guards an earlier epoch again.
-            StoreTransaction write = store.Transaction().RequireVersion(_key, seen.Version);
+            StoreTransaction write = store.Transaction().RequireVersion(_key, seen.Version).UseReserve();
             foreach (int bucket in buckets) write.Put(kind.GuardKey(bucket), guard);
             if (!(await write.CommitAsync(token)).Committed) return false;
         }

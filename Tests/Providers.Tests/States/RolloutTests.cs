@@ -1,0 +1,191 @@
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
+using Orleans.Raft.Server;
+using Orleans.TestingHost;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Writers that know different layouts and indexes. Each test has a service of its own, without workers.
+/// </summary>
+[Collection(nameof(SharedCluster))]
+public sealed class RolloutTests(SharedCluster cluster)
+{
+    private readonly string _service = $"{Guid.NewGuid():N}";
+
+    private StateKind Kind => new(_service, "Default", "user", "s");
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(1_500_000)]
+    public async Task ETags_outlive_the_move_and_a_silo_that_missed_it_creates_no_old_row(int length)
+    {
+        StateRows old = Rows(upgraded: false), upgraded = Rows();
+        RecordVersion[] versions = await Task.WhenAll(Enumerable.Range(0, 3).Select(async n =>
+            (await WriteAsync(old, $"{n}", new string('a', length))).Version));
+        Assert.NotNull(await cluster.Store.GetAsync(ProviderKeys.Encode($"~orleans/state/{_service}/Default/0000002a/user/0/s")));
+        Assert.Equal(LayoutStage.Moving, await upgraded.Layout.AdvanceAsync(default));
+        Assert.False((await WriteAsync(upgraded, "2", "unread")).Applied);
+        await upgraded.Layout.MoveAllAsync(default);
+
+        Assert.True((await WriteAsync(old, "new", "b")).Applied);
+        Assert.True((await WriteAsync(old, "0", "c", RecordVersion.Parse(versions[0].ETag))).Applied);
+        Assert.False((await WriteAsync(upgraded, "0", "stale", versions[0])).Applied);
+        Assert.True((await WriteAsync(upgraded, "1", null, versions[1])).Applied);
+        Assert.Equal<IEnumerable<string?>>(["c", null, new string('a', length), "b"],
+            await Task.WhenAll(new[] { "0", "1", "2", "new" }.Select(key => ReadAsync(upgraded, key))));
+        Assert.False(await upgraded.Layout.HasOldRowsAsync(default, default));
+    }
+
+    [Fact]
+    public async Task A_clear_without_an_answer_is_not_fooled_by_a_row_that_has_moved()
+    {
+        var store = new InterceptedStore(cluster.Store);
+        var old = new StateRows(store, _service, () => Task.FromResult(false));
+        RecordVersion version = (await WriteAsync(old, "a", "text")).Version;
+        StateRows mover = Rows();
+        await mover.Layout.AdvanceAsync(default);
+        await mover.Layout.MoveAllAsync(default);
+        store.BeforeCommit = _ =>
+        {
+            store.BeforeCommit = _ => { };
+            throw new OutcomeUnknownException("The test says so.");
+        };
+        Assert.True((await WriteAsync(old, "a", null, version)).Applied);
+        Assert.Null(await ReadAsync(mover, "a"));
+    }
+
+    [Fact]
+    public async Task A_writer_without_the_index_marks_the_state_and_a_dropped_index_leaves_no_row()
+    {
+        StateRows aware = Rows(), unaware = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: false);
+        RecordVersion version = (await WriteAsync(unaware, "a", "before")).Version;
+        StoredIndex index = await BuildAsync(aware, shape);
+        version = (await WriteAsync(unaware, "a", "after", version)).Version;
+        Assert.Equal(("before", 1), await EntriesAsync(index));
+        await Keeper(aware, index).ResolveMarksAsync(default);
+        Assert.Equal(("after", 0), await EntriesAsync(index));
+
+        await aware.Catalog.ChangeAsync(catalog => catalog.Drop(index), default);
+        await aware.Catalog.KeepUpAsync(default);
+        await WriteAsync(unaware, "a", "last", version, shape);
+        Assert.Equal(("", 0), await EntriesAsync(index));
+        Assert.Null(await cluster.Store.GetAsync(Address("a").TiesKey));
+    }
+
+    [Fact]
+    public async Task A_unique_index_reports_duplicates_lets_them_write_and_refuses_writers_without_it()
+    {
+        StateRows aware = Rows(), unaware = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: true);
+        RecordWrite[] twins = await Task.WhenAll(WriteAsync(unaware, "a", "same"), WriteAsync(unaware, "b", "same"));
+        StoredIndex index = await BuildAsync(aware, shape);
+        Assert.Equal(IndexStage.Failed, index.Stage);
+        Assert.Contains("has the same value as", Assert.Single(index.Problems));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => WriteAsync(unaware, "c", "other"));
+        await Assert.ThrowsAsync<TakenValueException>(() => WriteAsync(aware, "c", "same", default, shape));
+        Assert.True((await WriteAsync(aware, "a", "same", twins[0].Version, shape)).Applied);
+        RecordWrite again = await WriteAsync(aware, "b", "same", twins[1].Version, shape);
+        Assert.True((await WriteAsync(unaware, "b", null, again.Version)).Applied);
+
+        await aware.Catalog.ChangeAsync(catalog => catalog.Drop(index), default);
+        index = await BuildAsync(aware, shape);
+        Assert.Equal((IndexStage.Ready, ("same", 0)), (index.Stage, await EntriesAsync(index)));
+    }
+
+    [Fact]
+    public async Task A_unique_index_holds_while_it_is_rebuilt_and_its_guards_are_not_written_yet()
+    {
+        StateRows rows = Rows(), stale = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: true);
+        await BuildAsync(rows, shape);
+        await WriteAsync(stale, "cold", "taken", default, shape);
+        await rows.Catalog.ChangeAsync(catalog => catalog.Rebuild(shape), default);
+        await Assert.ThrowsAsync<TakenValueException>(() => WriteAsync(rows, "a", "taken", default, shape));
+        await WriteAsync(stale, "a", null, (await WriteAsync(rows, "a", "free", default, shape)).Version);
+        StoredIndex index = await BuildAsync(rows, shape);
+        Assert.Equal((IndexStage.Ready, ("taken", 0)), (index.Stage, await EntriesAsync(index)));
+        Assert.Single(rows.Catalog.Known.Indexes);
+    }
+
+    [Fact]
+    public async Task A_build_takes_several_pages()
+    {
+        StateRows rows = Rows();
+        await Task.WhenAll(Enumerable.Range(0, 700).Select(n => WriteAsync(rows, $"{n}", $"{n}")));
+        StoredIndex index = await BuildAsync(rows, new IndexShape("class", "text", IsUnique: true));
+        Assert.Equal((IndexStage.Ready, 700, 700),
+            (index.Stage, index.Visited, await cluster.Store.CountAsync(KeyRange.Prefix(index.Entries(_service)))));
+    }
+
+    [Fact]
+    public async Task A_silo_moves_the_rows_of_0_2_0_by_itself_and_flags_a_shortened_id()
+    {
+        string[] keys = ["short", new string('k', 200)];
+        await using InProcessTestCluster own =
+            SharedCluster.Build(1, silo => silo.AddStateIndex<User>("age", user => user.Age), _ => { });
+        await own.DeployAsync();
+        IServiceProvider silo = own.Silos[0].ServiceProvider;
+        StoreTransaction rows = silo.GetRequiredService<IKeyValueStore>().Transaction();
+        foreach (string key in keys)
+        {
+            rows.Put(new GrainKeys("state", own.Options.ServiceId, "Default").Of(GrainId.Create("user", key), "profile"),
+                RecordHead.Inline("{\"Age\":5}"u8));
+        }
+        await rows.CommitAsync();
+        Assert.Equal("{\"Age\":5}", await SharedCluster.RunAsync(own.Client.ServiceProvider, "state get user short"));
+        await Wait.UntilAsync(async () =>
+            (await SharedCluster.RunAsync(own.Client.ServiceProvider, "state indexes")).Contains("stage=ready"));
+        Assert.Equal((2, 1), await CountAsync());
+        var grain = own.Client.GetGrain<IUserGrain>(keys[1]);
+        Assert.Equal("OK", await grain.Write(await grain.Read()));
+        Assert.Equal((2, 0), await CountAsync());
+
+        async Task<(int All, int Shortened)> CountAsync()
+        {
+            var found = await silo.GetRequiredService<IGrainStates>().Index<User>("age").FindAllAsync(5)
+                .ToListAsync();
+            return (found.Count, found.Count(state => state.IsIdShortened));
+        }
+    }
+
+    private static IndexKeeper Keeper(StateRows rows, StoredIndex index) => new(rows, index, (_, value) => [value.ToArray()]);
+
+    private StateRows Rows(bool upgraded = true) => new(cluster.Store, _service, () => Task.FromResult(upgraded));
+
+    private StateAddress Address(string key) => new(Kind, key) { OldHash = 42 };
+
+    private async Task<string?> ReadAsync(StateRows rows, string key) =>
+        await rows.ReadAsync(Address(key), default) is { Value: { } value } ? Encoding.UTF8.GetString(value.Span) : null;
+
+    /// <param name="known">An index over the whole value.</param>
+    private Task<RecordWrite> WriteAsync(
+        StateRows rows, string key, string? text, RecordVersion expected = default, IndexShape? known = null)
+    {
+        StateChange change = text is null
+            ? new(null, StateFacts.None)
+            : new(Encoding.UTF8.GetBytes(text), FactsOf(Encoding.UTF8.GetBytes(text))) { FactsOf = FactsOf };
+        return rows.ChangeAsync(Address(key), expected, change, default);
+
+        StateFacts FactsOf(ReadOnlyMemory<byte> value) =>
+            known is null ? StateFacts.None : new(new Dictionary<IndexShape, byte[][]> { [known] = [value.ToArray()] });
+    }
+
+    private async Task<StoredIndex> BuildAsync(StateRows rows, IndexShape shape)
+    {
+        await rows.Layout.RequireMovedAsync(default);
+        await rows.Catalog.ChangeAsync(catalog => catalog.Add(shape, [Kind.Prefix]), default);
+        StoredIndex index = (await rows.Catalog.KeepUpAsync(default)).Find(shape)!;
+        while (index.Stage == IndexStage.Building) index = (await Keeper(rows, index).BuildPageAsync(default))!;
+        return index;
+    }
+
+    private async Task<(string Values, long Marks)> EntriesAsync(StoredIndex index) => (
+        string.Join(' ', await cluster.Store.ScanAsync(KeyRange.Prefix(index.Entries(_service)))
+            .Select(row => ProviderKeys.Describe(row.Key[index.Entries(_service).Length..]).Split('\0')[0]).ToListAsync()),
+        await cluster.Store.CountAsync(KeyRange.Prefix(index.Marks(_service))));
+}
