@@ -24,7 +24,7 @@ public sealed class EncodingTests
     public void Equal_numbers_of_different_types_are_equal_and_other_types_are_refused()
     {
         Assert.Single(new object[] { 1500, 1500UL, 1500.00m, 1.5e3, 1500f }.Select(IndexValues.Encode).DistinctBy(Convert.ToHexString));
-        Assert.Throws<ArgumentException>(() => IndexValues.EncodeAll(new Uri("a:b")));
+        Assert.Throws<ArgumentException>(() => IndexValues.EncodeAll(new Version(1, 2)));
         Assert.Throws<ArgumentException>(() => IndexValues.EncodeAll(Enumerable.Range(0, int.MaxValue)));
     }
 
