@@ -35,7 +35,8 @@ public static class OrleansRaftClientBuilderExtensions
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))));
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
         services.AddSingleton<IGrainStates>(provider => new GrainStates(
-            new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()), provider.GetRequiredService<IGrainFactory>()));
+            new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()),
+                provider.GetRequiredService<IGrainFactory>()));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();

@@ -129,5 +129,6 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
     private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) => new(
-        new ShellContext(store, administration, faults, nodes, _options, output) { TakeInput = takeInput, States = States });
+        new ShellContext(store, administration, faults, nodes, _options, output) { TakeInput = takeInput,
+            States = States });
 }

@@ -75,7 +75,8 @@ internal sealed record ApplicationSilo(
         if (!HasIndex) return;
         silo.AddStateIndex<IndexedState>("number", state => state.Number, unique: true)
             .AddAdoNetGrainStorage(MovingStorage, options =>
-                (options.Invariant, options.ConnectionString) = ("Npgsql", ConnectionWith(AdoNetStorages.Values.Last())))
+                (options.Invariant, options.ConnectionString) =
+                    ("Npgsql", ConnectionWith(AdoNetStorages.Values.Last())))
             .MoveIntoOrleansRaft(MovingStorage);
     }
 

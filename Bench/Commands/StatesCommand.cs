@@ -27,9 +27,11 @@ internal static class StatesCommand
             Console.WriteLine($"writes that change an indexed value: {indexed.ToString("N0")}/s; plain ones: "
                 + $"{plain.ToString("N0")}/s; ratio {indexed.DividedBy(plain).ToString("0.00")}");
             (double find, double read) = await load.Find(count).WaitAsync(cancellation);
-            Console.WriteLine($"one caller, p50: find {find:0.00} ms, read by id {read:0.00} ms, ratio {find / read:0.0}");
+            Console.WriteLine(
+                $"one caller, p50: find {find:0.00} ms, read by id {read:0.00} ms, ratio {find / read:0.0}");
             Console.WriteLine($"listing: {await load.List().WaitAsync(cancellation):N0}/s");
-            Console.WriteLine($"moving in, with the comparison: {await load.MoveIn(count).WaitAsync(cancellation):N0}/s");
+            Console.WriteLine(
+                $"moving in, with the comparison: {await load.MoveIn(count).WaitAsync(cancellation):N0}/s");
         });
         return command;
     }

@@ -44,7 +44,8 @@ internal sealed class IndexKeeper(
     {
         if (index.Shape.IsUnique) return;
         string marks = index.Marks(rows.Service);
-        await foreach (KeyValueEntry[] page in Store.ScanAsync(KeyRange.Prefix(marks), default, token).Chunk(PageStates))
+        await foreach (KeyValueEntry[] page in Store.ScanAsync(KeyRange.Prefix(marks), default, token)
+            .Chunk(PageStates))
         {
             StateAddress[] states = Array.ConvertAll(page, mark => StateAddress.Parse(
                 [.. ProviderKeys.Encode(StateKind.Root), .. mark.Key.Span[marks.Length..]])
@@ -70,10 +71,12 @@ internal sealed class IndexKeeper(
             entries.Length == PageStates ? entries[^1].Key.ToArray() : null);
     }
 
-    private static async Task<string[]> ForEachAsync<T>(T[] items, Func<T, Task<string?>> visit, CancellationToken token)
+    private static async Task<string[]> ForEachAsync<T>(
+        T[] items, Func<T, Task<string?>> visit, CancellationToken token)
     {
         ConcurrentBag<string> problems = [];
-        await Parallel.ForEachAsync(items, new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = token },
+        await Parallel.ForEachAsync(
+            items, new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = token },
             async (item, _) =>
             {
                 if (await visit(item) is { } problem) problems.Add(problem.Length > 1000 ? problem[..1000] : problem);
@@ -86,7 +89,9 @@ internal sealed class IndexKeeper(
             .SelectMany(kind => new StateBrowser(Store).ScanAsync(kind, keysOnly: true, after, token))
             .Select(found => found.Address).Take(PageStates).ToArrayAsync(token);
 
-    /// <summary>Plans the entries that a state should have, in a transaction that requires it to be unchanged.</summary>
+    /// <summary>
+    /// Plans the entries that a state should have, in a transaction that requires it to be unchanged.
+    /// </summary>
     private async Task<(StoreTransaction Same, TiesChange Ties, string? Problem)> PlanAsync(
         StateAddress state, CancellationToken token)
     {
@@ -123,7 +128,8 @@ internal sealed class IndexKeeper(
                 if (ReferenceEquals(newer, catalog) && !catalog.NeedsUpkeep) throw RowFormat.Unreadable(state.GuardKey);
                 catalog = newer;
             }
-            else if (ties.FindClaim(conflict) is not null && await Store.GetAsync(conflict.Key, default, token) is { } owner)
+            else if (
+                ties.FindClaim(conflict) is not null && await Store.GetAsync(conflict.Key, default, token) is { } owner)
             {
                 return $"The state {state} has the same value as {StateAddress.Parse(owner.Span)}.";
             }

@@ -52,7 +52,11 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
         while ((catalog = await ReadAsync(token)).NeedsUpkeep)
         {
             Task shared;
-            lock (_lock) shared = _upkeep = _upkeep.IsCompleted ? Task.Run(() => DoUpkeepAsync(default), default) : _upkeep;
+            lock (_lock)
+            {
+                if (_upkeep.IsCompleted) _upkeep = Task.Run(() => DoUpkeepAsync(default), CancellationToken.None);
+                shared = _upkeep;
+            }
             try
             {
                 await shared.WaitAsync(token);
@@ -74,7 +78,8 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
                 if (!await TryWriteGuardsAsync(seen, StateKind.Parse(due.Prefix), token)) continue;
                 await ChangeAsync(catalog => catalog with
                 {
-                    Kinds = Array.ConvertAll(catalog.Kinds, kind => kind == due ? due with { AreGuardsWritten = true } : kind),
+                    Kinds = Array.ConvertAll(
+                        catalog.Kinds, kind => kind == due ? due with { AreGuardsWritten = true } : kind),
                 }, token);
                 continue;
             }

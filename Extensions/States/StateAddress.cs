@@ -69,7 +69,9 @@ internal sealed record StateAddress(StateKind Kind, string Key)
         StateKind kind, ReadOnlySpan<byte> grainType, ReadOnlySpan<byte> grainKey, uint? oldHash = null)
     {
         var address = new StateAddress(kind, ProviderKeys.Part(grainKey)) { OldHash = oldHash };
-        return address.IsShortened ? address with { WholeId = EncodeId(grainType.ToArray(), grainKey.ToArray()) } : address;
+        return address.IsShortened
+            ? address with { WholeId = EncodeId(grainType.ToArray(), grainKey.ToArray()) }
+            : address;
     }
 
     public (byte[] Type, byte[] Key) DecodeId(ReadOnlyMemory<byte> row) =>

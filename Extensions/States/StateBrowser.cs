@@ -23,7 +23,8 @@ internal sealed class StateBrowser(IKeyValueStore store)
     /// </summary>
     /// <param name="after">The key of a row that was listed; null for the start.</param>
     public async IAsyncEnumerable<(StateAddress Address, KeyValueEntry Row)> ListAsync(
-        StateFilter filter, bool keysOnly, byte[]? after = null, [EnumeratorCancellation] CancellationToken token = default)
+        StateFilter filter, bool keysOnly, byte[]? after = null,
+            [EnumeratorCancellation] CancellationToken token = default)
     {
         bool isPastOld = after is not null && StateAddress.Parse(after) is { OldHash: null };
         if (!isPastOld)
@@ -48,13 +49,15 @@ internal sealed class StateBrowser(IKeyValueStore store)
     }
 
     /// <summary>Lists the kinds that have rows in the new layout. It reads one row of each.</summary>
-    public async IAsyncEnumerable<StateKind> KindsAsync(StateFilter filter, [EnumeratorCancellation] CancellationToken token)
+    public async IAsyncEnumerable<StateKind> KindsAsync(
+        StateFilter filter, [EnumeratorCancellation] CancellationToken token)
     {
         var rest = KeyRange.Prefix(StateKind.Root);
         while (await store.ScanAsync(rest, new ScanOptions(Limit: 1) { KeysOnly = true }, token).ToArrayAsync(token)
             is [var row])
         {
-            if (ProviderKeys.Describe(row.Key).Split('/') is [_, _, var service, var provider, var type, var name, _, ..]
+            if (ProviderKeys.Describe(row.Key)
+                .Split('/') is [_, _, var service, var provider, var type, var name, _, ..]
                 && new StateKind(service, provider, type, name) is var kind
                 && row.Key.Span.StartsWith(ProviderKeys.Encode(kind.Prefix)))
             {
@@ -74,7 +77,8 @@ internal sealed class StateBrowser(IKeyValueStore store)
     {
         var range = KeyRange.Prefix(prefix);
         if (after.AsSpan().SequenceCompareTo(range.End.Span) >= 0) yield break;
-        if (after.AsSpan().SequenceCompareTo(range.Start.Span) >= 0) range = range with { Start = (byte[])[.. after!, 0] };
+        if (after.AsSpan().SequenceCompareTo(range.Start.Span) >= 0)
+            range = range with { Start = (byte[])[.. after!, 0] };
         await foreach (KeyValueEntry row in store.ScanAsync(range, new ScanOptions { KeysOnly = keysOnly }, token))
             if (StateAddress.Parse(row.Key.Span) is { } address) yield return (address, row);
     }

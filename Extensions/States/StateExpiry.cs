@@ -47,7 +47,9 @@ internal sealed class StateExpiry(StateRows rows)
         bool hasChunks = head is not null && RecordHead.Decode(address.RowKey, head.Value).Chunks is not null;
         // A writer without the rule for this state has left the deadline behind.
         StateDeadline? deadline =
-            head is not null && RecordHead.StampOf(head.Value.Span) == ties.Ties.Deadline?.Stamp ? ties.Ties.Deadline : null;
+            head is not null && RecordHead.StampOf(head.Value.Span) == ties.Ties.Deadline?.Stamp
+                ? ties.Ties.Deadline
+                : null;
         if (deadline?.At <= now)
         {
             await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks),

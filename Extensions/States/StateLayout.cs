@@ -57,7 +57,8 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         lock (_lock)
         {
             if (_advance is not var (at, last)
-                || (last.IsCompleted && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
+                || (last.IsCompleted
+                && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
                 _advance = (Stopwatch.GetTimestamp(), Task.Run(TryAdvanceAsync, CancellationToken.None));
             work = _advance.Value.Work;
         }
@@ -119,7 +120,8 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
             try
             {
                 // Only an import of old keys can give a state two rows. The new one then counts, and the old one stays.
-                if (await move.CommitAsync(token) is { Conflict: null or { Condition: 1 } } result) return result.Committed;
+                if (await move.CommitAsync(token) is { Conflict: null or { Condition: 1 } } result)
+                    return result.Committed;
             }
             catch (OutcomeUnknownException)
             {
@@ -141,7 +143,8 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         long bytes = 0;
         foreach ((StateAddress address, KeyValueEntry row) in batch)
         {
-            // Every write has its own stamp, so the value stands for the version. A large value was not kept, and fails.
+            // Every write has its own stamp, so the value stands for the version. A large value was not kept, and
+            // fails.
             all.RequireValue(row.Key, row.Value).RequireAbsent(address.RowKey).Delete(row.Key)
                 .Put(address.RowKey, row.Value);
             bytes += (2 * row.Value.Length) + (5 * row.Key.Length);

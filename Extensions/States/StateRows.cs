@@ -150,7 +150,8 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     /// <returns>True if this state has had the value since before the index, so that the build reports it; false if
     /// the value is free again.</returns>
     private async Task<bool> IsSharedAsync(
-        StateAddress address, StateChange change, StoredIndex index, ReadOnlyMemory<byte> entry, CancellationToken token)
+        StateAddress address, StateChange change, StoredIndex index, ReadOnlyMemory<byte> entry,
+            CancellationToken token)
     {
         if (await store.GetAsync(entry, default, token) is not { } owner) return false;
         int start = index.Entries(service).Length;
@@ -190,7 +191,8 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         StateDeadline? deadline = null;
         if (change is { Value: not null, Facts.TimeToLive: { } left })
         {
-            var at = DateTimeOffset.FromUnixTimeMilliseconds((DateTimeOffset.UtcNow + left).ToUnixTimeMilliseconds() + 1);
+            var at = DateTimeOffset.FromUnixTimeMilliseconds(
+                (DateTimeOffset.UtcNow + left).ToUnixTimeMilliseconds() + 1);
             deadline = new(at, ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at, change.Stamp,
                 change.KeepsRow);
         }

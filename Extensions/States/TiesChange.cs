@@ -11,7 +11,8 @@ internal sealed class TiesChange(StateAddress address, VersionedValue? row)
     public StateTies Ties { get; private set; } =
         row is null ? StateTies.None : StateTies.Decode(address.TiesKey, row.Value);
 
-    public static async Task<TiesChange> BeginAsync(IKeyValueStore store, StateAddress address, CancellationToken token) =>
+    public static async Task<TiesChange> BeginAsync(
+        IKeyValueStore store, StateAddress address, CancellationToken token) =>
         new(address, await store.ReadAsync(address.TiesKey, default, token));
 
     /// <summary>Gives the state exactly these entries in an index, and writes only those that differ.</summary>

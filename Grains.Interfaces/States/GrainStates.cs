@@ -62,7 +62,8 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
         {
             ArgumentNullException.ThrowIfNull(value);
             byte[] first = IndexValues.Encode(value);
-            return RunAsync(new(name, first, [.. first, IndexValues.AfterAll], FindsOne: false, after), cancellationToken);
+            return RunAsync(new(name, first, [.. first, IndexValues.AfterAll], FindsOne: false, after),
+                cancellationToken);
         }
 
         public IAsyncEnumerable<StoredState<T>> RangeAsync(

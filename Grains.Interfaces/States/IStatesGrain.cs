@@ -9,7 +9,8 @@ internal interface IStateCalls
 
     Task<StatePage<T>?> Query<T>(IndexQuery query, CancellationToken cancellationToken);
 
-    Task<bool?> TryDeleteTransactional<T>(GrainId grain, string name, string provider, CancellationToken cancellationToken)
+    Task<bool?> TryDeleteTransactional<T>(
+        GrainId grain, string name, string provider, CancellationToken cancellationToken)
         where T : class, new();
 }
 
@@ -25,7 +26,8 @@ internal interface IStatesGrain : IGrainWithStringKey
     Task<StatePage<T>?> Query<T>(IndexQuery query, CancellationToken cancellationToken);
 
     [Alias("TryDeleteTransactional")]
-    Task<bool?> TryDeleteTransactional<T>(GrainId grain, string name, string provider, CancellationToken cancellationToken)
+    Task<bool?> TryDeleteTransactional<T>(
+        GrainId grain, string name, string provider, CancellationToken cancellationToken)
         where T : class, new();
 
     /// <param name="wholeId">The grain's stored id, if the row's key shortens it.</param>

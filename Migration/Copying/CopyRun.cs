@@ -122,7 +122,8 @@ internal sealed class CopyRun(
         {
             if (counts) _report = _report with { Failed = _report.Failed + 1 };
             if (_report.Problems.Count < MostProblems)
-                _report = _report with { Problems = [.. _report.Problems, $"The state {listed.Description}: {reason}."] };
+                _report =
+                    _report with { Problems = [.. _report.Problems, $"The state {listed.Description}: {reason}."] };
         }
     }
 }

@@ -57,7 +57,8 @@ public sealed class GrainStateMove
     /// </summary>
     /// <exception cref="InvalidOperationException">The move has not begun, or it goes the other way.</exception>
     public Task<CopyReport> CopyOutAsync(CopyOptions? options = null, CancellationToken cancellationToken = default) =>
-        CopyAsync(new StoreSource(_services.GetStore(), _stages.States), MoveDirection.Out, options ?? new CopyOptions(),
+        CopyAsync(new StoreSource(_services.GetStore(), _stages.States), MoveDirection.Out,
+            options ?? new CopyOptions(),
             cancellationToken);
 
     private async Task<CopyReport> CopyAsync(

@@ -14,7 +14,8 @@ internal sealed class StoreSource(IKeyValueStore store, StateFilter provider) : 
             known.ToLookup(state => (ProviderKeys.Part(state.GrainType.AsSpan()), ProviderKeys.Part(state.Name)));
         var states = new StateBrowser(store);
         await foreach ((StateAddress Address, KeyValueEntry Row)[] rows in states
-            .ListAsync(provider, keysOnly: true, after is null ? null : ProviderKeys.Encode(after), token).Chunk(PageStates))
+            .ListAsync(provider, keysOnly: true, after is null ? null : ProviderKeys.Encode(after), token)
+            .Chunk(PageStates))
         {
             List<ListedState> page = [];
             foreach ((StateAddress address, _) in rows)

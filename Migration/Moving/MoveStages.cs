@@ -41,7 +41,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     public string Prefix { get; } = ProviderKeys.Prefix("moves", services.GetCluster().ServiceId, name);
 
     /// <summary>The provider's states in the store.</summary>
-    public StateFilter States { get; } = new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+    public StateFilter States { get; } = new(
+        ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
 
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
@@ -58,7 +59,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         MoveStage stage = await Store.GetAsync(StageKey, default, token) is not { } row ? await CreateAsync(token)
             : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
             : throw RowFormat.Unreadable(StageKey);
-        if (direction == MoveDirection.In && !_hasLeftPrepared && stage > MoveStage.Prepared && await MirrorsAsync(token))
+        if (direction == MoveDirection.In && !_hasLeftPrepared && stage > MoveStage.Prepared
+            && await MirrorsAsync(token))
             throw Outdated();
         if (stage > MoveStage.Prepared) _hasLeftPrepared = true;
         if (stage == MoveStage.Finished) _isFinished = true;
@@ -109,7 +111,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         }
         catch (KeyValueException failure) when (failure is not OutcomeUnknownException)
         {
-            throw new OutcomeUnknownException($"The write has reached only one of two providers. {failure.Message}", failure);
+            throw new OutcomeUnknownException(
+                $"The write has reached only one of two providers. {failure.Message}", failure);
         }
     }
 
@@ -118,8 +121,10 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     private static byte[] Encode(MoveStage stage) => [(byte)stage];
 
-    private InvalidOperationException Outdated() => new($"The store has had states of the grain storage '{name}' before, "
-        + "which would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. If not, begin "
+    private InvalidOperationException Outdated() =>
+        new($"The store has had states of the grain storage '{name}' before, "
+        + "which would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. "
+        + "If not, begin "
         + "with a new store.");
 
     private Task<CompareAndSetResult> AdvanceAsync(MoveStage? from, MoveStage to, CancellationToken token) =>

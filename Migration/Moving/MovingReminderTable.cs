@@ -78,7 +78,8 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
                 stages.Direction == MoveDirection.Out ? (await Own.ReadRows(begin, end, token)).Reminders : theirs;
             count += own.Count;
             if (!writes || stages.Direction == MoveDirection.In) continue;
-            await Parallel.ForEachAsync(own.Concat(theirs).Select(entry => (entry.GrainId, entry.ReminderName)).Distinct(),
+            await Parallel.ForEachAsync(
+                own.Concat(theirs).Select(entry => (entry.GrainId, entry.ReminderName)).Distinct(),
                 token, async (id, _) => await ExportAsync(id.GrainId, id.ReminderName, token));
         }
         return count;
@@ -99,7 +100,8 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
         if (!await stages.IsPreparedAsync(token)) return await ChangeOwnAsync();
         T early = await change(other);
         // If the move has begun meanwhile, an import may have missed this change.
-        return await MoveStages.AfterWriteAsync(async () => await stages.IsPreparedAsync(token) ? early : await ChangeOwnAsync());
+        return await MoveStages.AfterWriteAsync(
+            async () => await stages.IsPreparedAsync(token) ? early : await ChangeOwnAsync());
 
         async Task<T> ChangeOwnAsync()
         {

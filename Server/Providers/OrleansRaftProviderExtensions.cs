@@ -36,7 +36,8 @@ public static class OrleansRaftProviderExtensions
     {
         ProviderServices.RequireStore(builder).AddStateStore(name, configure);
         builder.Services.AddGrainStorage(name, (services, _) =>
-            ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, services.GetRequiredKeyedService<StateStore>(name)));
+            ActivatorUtilities.CreateInstance<RaftGrainStorage>(
+                services, services.GetRequiredKeyedService<StateStore>(name)));
         return builder;
     }
 

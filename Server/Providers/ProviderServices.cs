@@ -31,7 +31,8 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
-            new GrainStates(services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
+            new GrainStates(
+                services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
         builder.Services.TryAddSingleton<ILeaseProvider>(
             services => new RaftLeaseProvider(new(services.GetStore), services.GetCluster().ServiceId));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());

@@ -43,7 +43,8 @@ internal sealed class RaftGrainStorage(
         if (Kind<T>.LastSequenceId is { } last)
         {
             string? expected = grainState.ETag;
-            RecordWrite write = await Own(grainState, state).WriteAsync(state.Serialize(grainState.State, states.Options),
+            RecordWrite write = await Own(grainState, state).WriteAsync(
+                state.Serialize(grainState.State, states.Options),
                 RecordVersion.Parse(expected), last(grainState.State!), cancellationToken);
             grainState.ETag = state.ETagAfter(write, expected);
         }
@@ -85,7 +86,8 @@ internal sealed class RaftGrainStorage(
             && (write.Version.Number == 0 || await states.ReadAsync(state, token) is not { Value: not null }))
         {
             throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has expired, or was "
-                + "cleared, since it was read. Nothing was written. Read the state again.", write.Version.ETag, expected);
+                + "cleared, since it was read. Nothing was written. Read the state again.",
+                write.Version.ETag, expected);
         }
         grainState.ETag = state.ETagAfter(write, expected);
         events?.NoteCommitted();

@@ -10,7 +10,8 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>A state that a grain class has, whichever provider keeps it.</summary>
-internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type StateClass, string Name, string Provider)
+internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type StateClass, string Name,
+    string Provider)
 {
     /// <summary>Finds the states that the constructors and base classes of this silo's grain classes show.</summary>
     public static DeclaredState[] FindAll(IServiceProvider services)
@@ -26,7 +27,9 @@ internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type 
     {
         try
         {
-            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain) ? Of(grain, type) : [];
+            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain)
+                ? Of(grain, type)
+                : [];
         }
         catch (Exception failure) when (failure is TypeLoadException or InvalidOperationException or ArgumentException)
         {
@@ -35,9 +38,11 @@ internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type 
         }
     }
 
-    private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) => StatesOf(grain).Select(state => new DeclaredState(
-        grain, type, state.Class, state.Name,
-        string.IsNullOrWhiteSpace(state.Provider) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : state.Provider));
+    private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
+        StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name,
+            string.IsNullOrWhiteSpace(state.Provider)
+                ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+                : state.Provider));
 
     private static IEnumerable<(Type Class, string Name, string? Provider)> StatesOf(Type grain)
     {
@@ -48,7 +53,8 @@ internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type 
                 yield return (state, NameOf(persistent.StateName), persistent.StorageName);
             if (parameter.GetCustomAttribute<TransactionalStateAttribute>() is { } transactional)
             {
-                yield return (typeof(TransactionalStateRecord<>).MakeGenericType(state), NameOf(transactional.StateName),
+                yield return (
+                    typeof(TransactionalStateRecord<>).MakeGenericType(state), NameOf(transactional.StateName),
                     transactional.StorageName);
             }
 

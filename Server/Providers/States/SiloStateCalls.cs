@@ -33,9 +33,11 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
     public async Task<RecordWrite?> PutAsync(
         StateAddress address, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token)
     {
-        if (states.RulesOf(address.Kind) is not { } rules || states.OptionsOf(address.Kind) is not { } options) return null;
+        if (states.RulesOf(address.Kind) is not { } rules || states.OptionsOf(address.Kind) is not { } options)
+            return null;
         if (value.Length > options.MaxStateBytes)
-            throw new KeyValueArgumentException("ValueTooLarge", $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
+            throw new KeyValueArgumentException("ValueTooLarge",
+                $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
         StateFacts facts;
         try
         {
@@ -44,7 +46,8 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         catch (Exception failure)
         {
             throw new KeyValueArgumentException(
-                "BadArgument", $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
+                "BadArgument",
+                    $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
         }
         await states.Rows.Layout.RequireMovedAsync(token);
         await states.RegisterAsync(rules, address.Kind, token);

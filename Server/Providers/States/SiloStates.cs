@@ -52,7 +52,8 @@ internal sealed class SiloStates(
     public IndexKeeper? KeeperOf(StoredIndex index) =>
         _rules.Values.FirstOrDefault(rules => rules.Shapes.Contains(index.Shape)) is { } rules
         && index.Kinds.All(kind => OptionsOf(StateKind.Parse(kind)) is not null)
-            ? new IndexKeeper(Rows, index, (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])
+            ? new IndexKeeper(Rows, index,
+                (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])
             : null;
 
     /// <summary>Whether no states are still to come from another provider.</summary>
@@ -71,8 +72,10 @@ internal sealed class SiloStates(
     /// <param name="kind">Is covered, beside those that the grain classes show.</param>
     public async ValueTask RegisterAsync(StateRules rules, StateKind? kind, CancellationToken token)
     {
-        if (!rules.Shapes.Any() || !await HasAllAsync(token) || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
-        (Type, StateKind?) key = (rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
+        if (!rules.Shapes.Any() || !await HasAllAsync(token)
+            || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
+        (Type, StateKind?) key = (
+            rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
         Lazy<Task> work = _registered.GetOrAdd(key, _ => new(() => Task.Run(() => AddIndexesAsync(rules, kind))));
         try
         {
@@ -100,7 +103,8 @@ internal sealed class SiloStates(
     {
         // Only the store knows the type arguments of generic grains.
         List<StateKind> stored = await new StateBrowser(Rows.Store).KindsAsync(new(_service), default).ToListAsync();
-        string[] kinds = [.. Declared.Select(state => state.Kind).Concat(stored).Where(known => ClassOf(known) == rules.Class)
+        string[] kinds =
+            [.. Declared.Select(state => state.Kind).Concat(stored).Where(known => ClassOf(known) == rules.Class)
             .Concat(kind is { } one ? [one] : []).Select(covered => covered.Prefix).Distinct()];
         await Rows.Catalog.ChangeAsync(
             catalog => rules.Shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);

@@ -29,9 +29,11 @@ internal sealed class StateQueries(SiloStates states)
     public async Task<StatePage<T>?> QueryAsync<T>(IndexQuery query, CancellationToken token)
     {
         if (states.RulesOf<T>() is not { } rules
-            || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not ({ } shape, var valueOf)) return null;
+            || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not (
+            { } shape, var valueOf)) return null;
         if (!await states.HasAllAsync(token))
-            throw new UnavailableException($"The index '{shape.Name}' is built once the states have finished moving in.");
+            throw new UnavailableException(
+                $"The index '{shape.Name}' is built once the states have finished moving in.");
         if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
         await states.RegisterAsync(rules, kind: null, token);
@@ -43,9 +45,8 @@ internal sealed class StateQueries(SiloStates states)
             await keeper.ResolveMarksAsync(token);
             StoredIndex used = index;
             StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token),
-                (state, address, entry) => state is not null
-                    && Matches(IndexValues.EncodeAll(valueOf(state)), query, value => used.EntryOf(value, address).SequenceEqual(entry)),
-                token);
+                (state, address, entry) => state is not null && Matches(IndexValues.EncodeAll(valueOf(state)), query,
+                    value => used.EntryOf(value, address).SequenceEqual(entry)), token);
             if (query.FindsOne && page.States.Length > 0) return new StatePage<T>(page.States[..1], Next: null);
 
             // What is missing counts only if the index was complete all the while.
@@ -67,7 +68,8 @@ internal sealed class StateQueries(SiloStates states)
             $"The index '{shape.Name}' is being built, and has {index.Visited} states so far. Try again."),
         null => throw new InvalidOperationException($"The index '{shape.Name}' has been dropped."),
         _ => throw new InvalidOperationException($"The build of the index '{shape.Name}' has met {index.ProblemCount} "
-            + $"problems. Mend them, and run: kv state rebuild {shape.Name}. {string.Join(' ', index.Problems.Take(3))}"),
+            + "problems. Mend them, and run: kv state "
+            + $"rebuild {shape.Name}. {string.Join(' ', index.Problems.Take(3))}"),
     };
 
     private static byte[] ParsePlace(string after) => Base64Url.IsValid(after) && after.Length < 4096
@@ -75,7 +77,8 @@ internal sealed class StateQueries(SiloStates states)
         : throw new ArgumentException("This is not the place of a stored state.", nameof(after));
 
     /// <returns>Each state with its entry's key after the index's prefix.</returns>
-    private async Task<(StateAddress, byte[])[]> FindEntriesAsync(StoredIndex index, IndexQuery query, CancellationToken token)
+    private async Task<(StateAddress, byte[])[]> FindEntriesAsync(
+        StoredIndex index, IndexQuery query, CancellationToken token)
     {
         const int Keyed = StoredIndex.MostKeyedBytes;
         byte[] prefix = index.Entries(Rows.Service);
@@ -92,7 +95,8 @@ internal sealed class StateQueries(SiloStates states)
             ? await Rows.Store.ScanAsync(range, new ScanOptions(Limit: PageStates), token).ToArrayAsync(token)
             : await Rows.Store.GetAsync(range.Start, default, token) is { } only ? [new(range.Start, only)] : [];
         return Array.ConvertAll(entries, entry =>
-            (StateAddress.Parse(entry.Value.Span) ?? throw RowFormat.Unreadable(entry.Key), entry.Key[prefix.Length..].ToArray()));
+            (StateAddress.Parse(entry.Value.Span) ?? throw RowFormat.Unreadable(entry.Key),
+                entry.Key[prefix.Length..].ToArray()));
     }
 
     /// <summary>Reads states until a page is full. The first reads are few, in case the states are large.</summary>
@@ -112,7 +116,8 @@ internal sealed class StateQueries(SiloStates states)
                 if (record?.Value is not { } value) continue;
                 bytes += value.Length;
                 T? state = Deserialize<T>(address, value);
-                if (matches(state, address, place)) page.Add(await DescribeAsync(address, state!, record, place, token));
+                if (matches(state, address, place))
+                    page.Add(await DescribeAsync(address, state!, record, place, token));
             }
         }
         bool hasMore = done < found.Length || found.Length == PageStates;

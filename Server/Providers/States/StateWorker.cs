@@ -11,7 +11,8 @@ namespace Orleans.Raft.Server;
 /// Every silo looks for work with stale reads, which wake no idle group. All of the work is safe on several silos at
 /// once, and a lock only keeps them from repeating it.
 /// </remarks>
-internal sealed partial class StateWorker(SiloStates states, IHostApplicationLifetime lifetime, ILogger<StateWorker> logger)
+internal sealed partial class StateWorker(
+    SiloStates states, IHostApplicationLifetime lifetime, ILogger<StateWorker> logger)
     : BackgroundService
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
@@ -23,7 +24,8 @@ internal sealed partial class StateWorker(SiloStates states, IHostApplicationLif
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        using var running = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, lifetime.ApplicationStopping);
+        using var running = CancellationTokenSource.CreateLinkedTokenSource(
+            stoppingToken, lifetime.ApplicationStopping);
         await Task.WhenAll(RepeatAsync("move states to their new keys", MoveAsync, running.Token),
             RepeatAsync("build indexes", BuildAsync, running.Token),
             RepeatAsync("remove expired states", ExpireAsync, running.Token));
@@ -44,7 +46,8 @@ internal sealed partial class StateWorker(SiloStates states, IHostApplicationLif
             catch (Exception failure)
 #pragma warning restore CA1031
             {
-                bool isPassing = failure is UnavailableException or OutcomeUnknownException or OperationCanceledException;
+                bool isPassing = failure is UnavailableException or OutcomeUnknownException
+                    or OperationCanceledException;
                 if (!token.IsCancellationRequested && failure.Message != reported)
                     LogFailed(logger, isPassing ? LogLevel.Debug : LogLevel.Warning, job, reported = failure.Message);
             }
@@ -78,7 +81,8 @@ internal sealed partial class StateWorker(SiloStates states, IHostApplicationLif
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token, Consistency.Stale);
         if (catalog.NeedsUpkeep) await AloneAsync("catalog", () => Rows.Catalog.KeepUpAsync(token), token);
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
-            if (states.KeeperOf(due) is not null) await AloneAsync($"index {due.Id}", () => BuildAsync(due.Id, token), token);
+            if (states.KeeperOf(due) is not null)
+                await AloneAsync($"index {due.Id}", () => BuildAsync(due.Id, token), token);
     }
 
     private async Task BuildAsync(long id, CancellationToken token)
@@ -102,8 +106,10 @@ internal sealed partial class StateWorker(SiloStates states, IHostApplicationLif
 
     private async Task AloneAsync(string job, Func<Task> work, CancellationToken token)
     {
-        var locks = new RaftLockProvider(Rows.Store, new OrleansRaftLockOptions { InstanceName = "orleans-raft:states" });
-        await using RaftLockHandle? turn = await locks.CreateLock($"{Rows.Service} {job}").TryAcquireAsync(default, token);
+        var locks = new RaftLockProvider(
+            Rows.Store, new OrleansRaftLockOptions { InstanceName = "orleans-raft:states" });
+        await using RaftLockHandle? turn = await locks.CreateLock($"{Rows.Service} {job}").TryAcquireAsync(
+            default, token);
         if (turn is not null) await work();
     }
 

@@ -42,7 +42,8 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public void WarnIfReserved(ReadOnlyMemory<byte> key)
     {
         if (key.Span.StartsWith("~orleans/"u8))
-            Options.Log.WriteLine("Warning: keys below ~orleans/ are reserved for the providers, and a change can break "
+            Options.Log.WriteLine("Warning: keys below ~orleans/ are reserved for the providers, and a "
+                + "change can break "
                 + "them. The command state changes a grain's state safely.");
     }
 

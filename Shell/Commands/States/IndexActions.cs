@@ -13,7 +13,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         {
             context.Output.Line($"index={Fields.Of(index.Shape.Name)} class={Fields.Of(index.Shape.Class)} "
                 + $"unique={(index.Shape.IsUnique ? "yes" : "no")} service={StateWords.Name(service)} "
-                + $"stage={index.Stage.ToString().ToLowerInvariant()} visited={index.Visited} problems={index.ProblemCount}");
+                + $"stage={index.Stage.ToString().ToLowerInvariant()} visited={index.Visited} "
+                + $"problems={index.ProblemCount}");
             foreach (string problem in index.Problems) context.Output.Text($"  {problem}");
         }
         context.Output.Line($"({all.Count} rows)");
@@ -24,11 +25,13 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         (long rows, long problems) = (0, 0);
         foreach ((string service, StoredIndex index) in await FindAsync())
         {
-            if (index.Stage != IndexStage.Ready) throw new ShellException("Refused", "the index is not built; see state indexes");
+            if (index.Stage != IndexStage.Ready)
+                throw new ShellException("Refused", "the index is not built; see state indexes");
             byte[]? after = null;
             do
             {
-                IndexCheck part = (context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
+                IndexCheck part = (
+                    context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
                     ?? throw new ShellException("Refused", "this needs a running silo that has the index");
                 foreach (string problem in part.Problems) context.Output.Text(problem);
                 await context.Output.FlushIfFullAsync();
@@ -79,7 +82,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         {
             string service = ProviderKeys.Describe(row.Key[Layouts.Length..]);
             if ((StateWords.NameOf(arguments.Option("service")) ?? service) != service) continue;
-            all.AddRange((await new IndexCatalogRow(context.Store, service).ReadAsync(token)).Indexes.Select(index => (service, index)));
+            all.AddRange((await new IndexCatalogRow(context.Store, service).ReadAsync(token))
+                .Indexes.Select(index => (service, index)));
         }
         return all;
     }

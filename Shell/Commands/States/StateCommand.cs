@@ -65,7 +65,8 @@ internal sealed class StateCommand : ShellCommand
         };
         if (Options.Select(option => option.Name).Except([.. options.Split(' '), "service"])
             .FirstOrDefault(arguments.Has) is { } unused)
-            throw new ShellException("BadOption", $"--{unused} does not belong to state {VerbOf(arguments)}; see help state");
+            throw new ShellException("BadOption",
+                $"--{unused} does not belong to state {VerbOf(arguments)}; see help state");
         try
         {
             await run();

@@ -64,7 +64,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         (int next, byte[] key) = (0, chunks.KeyOf(0));
         await foreach (BackupRow row in backup.ReadAsync(token))
         {
-            if (!row.Key.Span.SequenceEqual(key) || row.Value.Length != value.AsSpan(chunks.RangeOf(next)).Length) continue;
+            if (!row.Key.Span.SequenceEqual(key) || row.Value.Length != value.AsSpan(chunks.RangeOf(next)).Length)
+                continue;
             row.Value.CopyTo(value.AsMemory(chunks.RangeOf(next)));
             if (++next == chunks.Count) return (found[0].Address, value);
             key = chunks.KeyOf(next);

@@ -16,7 +16,9 @@ internal static class StateWords
             hasKey ? IdOf(arguments[2]) : null);
     }
 
-    public static string? NameOf(Word? word) => word is { } name ? PartOf(name, ProviderKeys.Part(name.ToText("a name"))) : null;
+    public static string? NameOf(Word? word) => word is { } name
+        ? PartOf(name, ProviderKeys.Part(name.ToText("a name")))
+        : null;
 
     public static string IdOf(Word word) => PartOf(word, ProviderKeys.Part(word.Bytes.Span));
 
@@ -32,7 +34,8 @@ internal static class StateWords
     {
         [] => null,
         [var only] => only,
-        var several => throw new ShellException("BadArgument", "this fits several states; name the STATE, --provider or "
+        var several =>
+            throw new ShellException("BadArgument", "this fits several states; name the STATE, --provider or "
             + $"--service: {string.Join(", ", several.Select(Describe))}"),
     };
 

@@ -31,8 +31,10 @@ public sealed class RowFuzzTests
         ["catalog"] = (new CatalogRow("j", "json", new() { ["a"] = "1", ["b"] = "2" }).Encode(),
             row => CatalogRow.Decode(Key, RecordHead.Inline(row)).Row.Encode()),
         ["log head"] = (new LogHead(1, 7, [(Id, 3)]).Encode(), row => LogHead.Decode(Key, row).Encode()),
-        ["ties"] = (new StateTies([(3, [1, 2])], new(Time, Time, -5, true)).Encode(), row => StateTies.Decode(Key, row).Encode()),
-        ["indexes"] = (IndexCatalog.Empty.Add(new("class", "name", true), [new StateKind("s", "p", "t", "n").Prefix]).Encode(),
+        ["ties"] = (new StateTies([(3, [1, 2])], new(Time, Time, -5, true)).Encode(),
+            row => StateTies.Decode(Key, row).Encode()),
+        ["indexes"] = (
+            IndexCatalog.Empty.Add(new("class", "name", true), [new StateKind("s", "p", "t", "n").Prefix]).Encode(),
             row => IndexCatalog.Decode(Key, row).Encode()),
         ["reminder"] = (new ReminderRow([1], [2], "name", Time.UtcDateTime, TimeSpan.FromDays(1), "e").Encode(),
             row => ReminderRow.Decode(Key, row).Encode()),

@@ -22,7 +22,8 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     public MoveRaceTests(SharedCluster cluster)
     {
         _cluster = cluster;
-        _own = StatesOf(_name, new() { DeleteStateOnClear = false, GrainStorageSerializer = Plain.GrainStorageSerializer });
+        _own = StatesOf(
+            _name, new() { DeleteStateOnClear = false, GrainStorageSerializer = Plain.GrainStorageSerializer });
         _stages = new MoveStages(this, _name, MoveDirection.In);
         _other = new Interrupted(StorageOf($"other-{_name}"));
         _moving = new MovingGrainStorage(this, _name, _other);

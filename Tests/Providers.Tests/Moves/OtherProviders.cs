@@ -46,7 +46,8 @@ internal sealed class PostgresProviders(PostgresServer server) : IOtherProviders
 
     private Task CreateTablesAsync()
     {
-        using var script = new StreamReader(typeof(PostgresProviders).Assembly.GetManifestResourceStream("adonet.sql")!);
+        using var script = new StreamReader(
+            typeof(PostgresProviders).Assembly.GetManifestResourceStream("adonet.sql")!);
         return server.ExecuteAsync(script.ReadToEnd());
     }
 }

@@ -10,27 +10,33 @@ public sealed class EncodingTests
     {
         AssertOrder(random => random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64));
         AssertOrder(random => BitConverter.Int64BitsToDouble(random.NextInt64(long.MinValue, long.MaxValue)));
-        AssertOrder(random => random.GetItems([0f, -0f, float.NaN, float.PositiveInfinity, float.NegativeInfinity, -1e-9f], 1)[0]);
-        AssertOrder(random => new decimal(random.Next(200), 0, random.Next(2), random.Next(2) == 0, (byte)random.Next(29)));
+        AssertOrder(random =>
+            random.GetItems([0f, -0f, float.NaN, float.PositiveInfinity, float.NegativeInfinity, -1e-9f], 1)[0]);
+        AssertOrder(
+            random => new decimal(random.Next(200), 0, random.Next(2), random.Next(2) == 0, (byte)random.Next(29)));
         AssertOrder(random => new DateTimeOffset(638_000_000_000_000_000 + random.Next(),
             TimeSpan.FromHours(random.Next(-2, 3))));
         AssertOrder(random => TimeSpan.FromTicks(random.Next(-300, 300)));
         AssertOrder(random => new Guid(random.GetItems<byte>([0, 0x7f, 0x80, 0xff], 16)));
-        AssertOrder(random => ((DayOfWeek)random.Next(-1, 3), random.Next(2) == 0, random.Next(3) == 0 ? null : (int?)random.Next(3)));
-        AssertOrder(random => new string(random.GetItems<char>("\0aB~\u007f\u0080\ud800\uffff", random.Next(4))), StringComparer.Ordinal);
+        AssertOrder(random => ((DayOfWeek)random.Next(-1, 3), random.Next(2) == 0,
+            random.Next(3) == 0 ? null : (int?)random.Next(3)));
+        AssertOrder(random => new string(random.GetItems<char>("\0aB~\u007f\u0080\ud800\uffff", random.Next(4))),
+            StringComparer.Ordinal);
     }
 
     [Fact]
     public void Equal_numbers_of_different_types_are_equal_and_other_types_are_refused()
     {
-        Assert.Single(new object[] { 1500, 1500UL, 1500.00m, 1.5e3, 1500f }.Select(IndexValues.Encode).DistinctBy(Convert.ToHexString));
+        Assert.Single(new object[] { 1500, 1500UL, 1500.00m, 1.5e3, 1500f }.Select(IndexValues.Encode)
+            .DistinctBy(Convert.ToHexString));
         Assert.Throws<ArgumentException>(() => IndexValues.EncodeAll(new Version(1, 2)));
         Assert.Throws<ArgumentException>(() => IndexValues.EncodeAll(Enumerable.Range(0, int.MaxValue)));
     }
 
     /// <summary>These entries are in users' stores.</summary>
     [Fact]
-    public void Values_keep_their_bytes() => Assert.Equal("0A628000E900" + "06FC15CECDCAFF" + "01" + "0B8000000000000001",
+    public void Values_keep_their_bytes() =>
+        Assert.Equal("0A628000E900" + "06FC15CECDCAFF" + "01" + "0B8000000000000001",
         Convert.ToHexString(IndexValues.Encode(("a\u00e9", -12.5, (string?)null, new DateTime(1, DateTimeKind.Utc)))));
 
     [Fact]
@@ -47,7 +53,8 @@ public sealed class EncodingTests
 
             byte[] damaged = address.RowKey;
             damaged[random.Next(damaged.Length)] = id[0];
-            Assert.True(StateAddress.Parse(damaged) is not { } other || other.RowKey.SequenceEqual(damaged), $"seed {seed}");
+            Assert.True(StateAddress.Parse(damaged) is not { } other || other.RowKey.SequenceEqual(damaged),
+                $"seed {seed}");
             string part = ProviderKeys.Describe(id);
             Assert.True(ProviderKeys.TextOf(part) is not { } text || ProviderKeys.Part(text) == part, $"seed {seed}");
         }

@@ -26,7 +26,8 @@ public sealed class RolloutTests(SharedCluster cluster)
         StateRows old = Rows(upgraded: false), upgraded = Rows();
         RecordVersion[] versions = await Task.WhenAll(Enumerable.Range(0, 3).Select(async n =>
             (await WriteAsync(old, $"{n}", new string('a', length))).Version));
-        Assert.NotNull(await cluster.Store.GetAsync(ProviderKeys.Encode($"~orleans/state/{_service}/Default/0000002a/user/0/s")));
+        Assert.NotNull(
+            await cluster.Store.GetAsync(ProviderKeys.Encode($"~orleans/state/{_service}/Default/0000002a/user/0/s")));
         Assert.Equal(LayoutStage.Moving, await upgraded.Layout.AdvanceAsync(default));
         Assert.False((await WriteAsync(upgraded, "2", "unread")).Applied);
         await upgraded.Layout.MoveAllAsync(default);
@@ -133,7 +134,8 @@ public sealed class RolloutTests(SharedCluster cluster)
         StoreTransaction rows = silo.GetRequiredService<IKeyValueStore>().Transaction();
         foreach (string key in keys)
         {
-            rows.Put(new GrainKeys("state", own.Options.ServiceId, "Default").Of(GrainId.Create("user", key), "profile"),
+            rows.Put(
+                new GrainKeys("state", own.Options.ServiceId, "Default").Of(GrainId.Create("user", key), "profile"),
                 RecordHead.Inline("{\"Age\":5}"u8));
         }
         await rows.CommitAsync();
@@ -153,14 +155,16 @@ public sealed class RolloutTests(SharedCluster cluster)
         }
     }
 
-    private static IndexKeeper Keeper(StateRows rows, StoredIndex index) => new(rows, index, (_, value) => [value.ToArray()]);
+    private static IndexKeeper Keeper(StateRows rows, StoredIndex index) =>
+        new(rows, index, (_, value) => [value.ToArray()]);
 
     private StateRows Rows(bool upgraded = true) => new(cluster.Store, _service, () => Task.FromResult(upgraded));
 
     private StateAddress Address(string key) => new(Kind, key) { OldHash = 42 };
 
     private async Task<string?> ReadAsync(StateRows rows, string key) =>
-        await rows.ReadAsync(Address(key), default) is { Value: { } value } ? Encoding.UTF8.GetString(value.Span) : null;
+        await rows.ReadAsync(Address(key), default) is { Value: { } value } ? Encoding.UTF8.GetString(
+            value.Span) : null;
 
     /// <param name="known">An index over the whole value.</param>
     private Task<RecordWrite> WriteAsync(
@@ -186,6 +190,7 @@ public sealed class RolloutTests(SharedCluster cluster)
 
     private async Task<(string Values, long Marks)> EntriesAsync(StoredIndex index) => (
         string.Join(' ', await cluster.Store.ScanAsync(KeyRange.Prefix(index.Entries(_service)))
-            .Select(row => ProviderKeys.Describe(row.Key[index.Entries(_service).Length..]).Split('\0')[0]).ToListAsync()),
+            .Select(row => ProviderKeys.Describe(row.Key[index.Entries(_service).Length..]).Split('\0')[0])
+            .ToListAsync()),
         await cluster.Store.CountAsync(KeyRange.Prefix(index.Marks(_service))));
 }

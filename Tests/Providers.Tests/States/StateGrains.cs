@@ -27,7 +27,9 @@ public sealed record User
 
 public interface IUserGrain : IGrainWithStringKey
 {
-    /// <summary>Returns "OK", the name of a unique index that refuses the write, or the message of a conflict.</summary>
+    /// <summary>
+    /// Returns "OK", the name of a unique index that refuses the write, or the message of a conflict.
+    /// </summary>
     Task<string> Write(User? user);
 
     Task<User?> Read();

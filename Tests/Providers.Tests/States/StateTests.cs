@@ -35,14 +35,17 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
     [Fact]
     public async Task A_listing_has_each_state_once_and_goes_on_from_any_place()
     {
-        string[] keys = [.. Enumerable.Range(0, 1100).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
+        string[] keys =
+            [.. Enumerable.Range(0, 1100).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
         await Task.WhenAll(keys.Select(key => Client.GetGrain<IStringNote>(key).Write(key)));
         List<StoredState<Note>> all = await States.ListAsync<IStringNote, Note>("a/string").ToListAsync();
         Assert.Equal(keys.Order(), all.Select(state => $"{state.Id.Key}").Order());
         Assert.All(all, state => Assert.Equal(($"{state.Id.Key}", false), (state.State.Text, state.IsIdShortened)));
         Assert.Equal(all[501..].Select(state => state.Id),
-            await States.ListAsync<IStringNote, Note>("a/string", all[500].Place).Select(state => state.Id).ToListAsync());
-        await Assert.ThrowsAsync<ArgumentException>(async () => await States.ListAsync<IStringNote, Note>("", "?").ToListAsync());
+            await States.ListAsync<IStringNote, Note>("a/string", all[500].Place).Select(state => state.Id)
+                .ToListAsync());
+        await Assert.ThrowsAsync<ArgumentException>(
+            async () => await States.ListAsync<IStringNote, Note>("", "?").ToListAsync());
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await Index("none").FindAsync(1));
     }
 
@@ -72,7 +75,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
     public async Task Of_many_grains_that_claim_one_value_exactly_one_gets_it(int length)
     {
         string email = new string('e', length) + _name;
-        string[] answers = await Task.WhenAll(Enumerable.Range(0, 12).Select(n => Grain($"{n}").Write(new() { Email = email })));
+        string[] answers = await Task.WhenAll(
+            Enumerable.Range(0, 12).Select(n => Grain($"{n}").Write(new() { Email = email })));
         Assert.Equal(["OK", .. Enumerable.Repeat("email", 11)], answers.Order(StringComparer.Ordinal));
         string winner = $"{Array.IndexOf(answers, "OK")}";
         Assert.Equal(Grain(winner).GetGrainId(), (await Index("email").FindAsync(email))!.Id);
@@ -101,7 +105,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Equal("a", await KeysAsync(Index("email").FindAllAsync(_name)));
         Assert.StartsWith("OK", await RunAsync("state check email"));
         await Wait.UntilAsync(
-            async () => await Store.CountAsync(KeyRange.Prefix(StoredIndex.PrefixOf(states.Rows.Service, index.Id))) == 0);
+            async () =>
+                await Store.CountAsync(KeyRange.Prefix(StoredIndex.PrefixOf(states.Rows.Service, index.Id))) == 0);
     }
 
     [Fact]
@@ -111,7 +116,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         await WriteAsync("stays", new() { Life = TimeSpan.FromHours(1), Team = _name });
         await WriteAsync("stays", new() { Life = TimeSpan.FromHours(3), Team = _name });
         await WriteAsync("goes", new() { Life = TimeSpan.FromDays(1), Email = _name });
-        await WriteAsync("goes", new() { Life = TimeSpan.FromMilliseconds(1), Email = _name, Picture = new('p', 1_500_000) });
+        await WriteAsync("goes",
+            new() { Life = TimeSpan.FromMilliseconds(1), Email = _name, Picture = new('p', 1_500_000) });
         await Wait.UntilAsync(async () => await Index("email").FindAsync(_name) is null);
         Assert.Equal(chunks, await Store.CountAsync(KeyRange.Prefix(ChunkSet.ChunkPrefix)));
         Assert.Contains("has expired", await Grain("goes").Write(new()));
@@ -132,7 +138,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         string user = $"user {_name}a", backup = Path.Combine(Path.GetTempPath(), $"{_name}.bak");
         await WriteAsync("a", new() { Email = _name, Age = 7, Picture = new('p', 1_200_000) });
         await WriteAsync("b", new() { Email = $"{_name}b" });
-        Assert.Matches(@"type=user state=profile provider=Default service=\S+ count=\d+ bytes=\d{7}", await RunAsync("state types"));
+        Assert.Matches(@"type=user state=profile provider=Default service=\S+ count=\d+ bytes=\d{7}",
+            await RunAsync("state types"));
         Assert.Contains($"{_name}a\n", await RunAsync("state list user"));
         Assert.EndsWith("(1 rows)", await RunAsync("state list user --limit 1"));
         Assert.Contains("\"Age\":7", await RunAsync($"state get {user}"));
@@ -146,7 +153,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Equal("a", await KeysAsync(Index("email").FindAllAsync($"{_name}c")));
         Assert.Contains("has changed", await Grain("a").Write(new()));
         Assert.Equal("OK", await RunAsync($"state del {user}"));
-        Assert.Equal(("(nil)", null), (await RunAsync($"state get {user}"), await Index("email").FindAsync($"{_name}c")));
+        Assert.Equal(
+            ("(nil)", null), (await RunAsync($"state get {user}"), await Index("email").FindAsync($"{_name}c")));
 
         Assert.Equal("OK", await RunAsync($"state restore {user} --from {backup}"));
         File.Delete(backup);
@@ -170,7 +178,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
                 Period = TimeSpan.FromHours(1),
             });
         }
-        Assert.Matches($@"^due=2990-01-02T00:00:00Z type={_name} key=a\S+b name=soon period=01:00:00 \S+\n\(1 of 2 rows\)$",
+        Assert.Matches(
+            $@"^due=2990-01-02T00:00:00Z type={_name} key=a\S+b name=soon period=01:00:00 \S+\n\(1 of 2 rows\)$",
             await RunAsync($"reminders {_name} --limit 1"));
     }
 
@@ -186,7 +195,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         await Wait.UntilAsync(() => States.TryDeleteTransactionalAsync<Note>(note.GetGrainId(), state, provider));
         await Assert.ThrowsAnyAsync<OrleansException>(() => note.Append("lost"));
         string? text = null;
-        await Wait.UntilAsync(async () => await Record.ExceptionAsync(async () => text = await note.Append("b")) is null);
+        await Wait.UntilAsync(
+            async () => await Record.ExceptionAsync(async () => text = await note.Append("b")) is null);
         Assert.Equal("b", text);
     }
 
