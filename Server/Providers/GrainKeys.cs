@@ -18,8 +18,8 @@ internal sealed class GrainKeys(params string[] scope)
     public byte[] Of(GrainId grain, string name = "")
     {
         ArgumentNullException.ThrowIfNull(name);
-        return ProviderKeys.Encode($"{_prefix}{grain.GetUniformHashCode():x8}/"
-            + $"{ProviderKeys.Part(grain.Type.AsSpan())}/{ProviderKeys.Part(grain.Key.AsSpan())}/{ProviderKeys.Part(name)}");
+        return ProviderKeys.Encode($"{_prefix}{grain.GetUniformHashCode():x8}/{ProviderKeys.Part(grain.Type.AsSpan())}/"
+            + $"{ProviderKeys.Part(grain.Key.AsSpan())}/{ProviderKeys.Part(name)}");
     }
 
     /// <summary>The rows of all grains with a hash from <paramref name="first"/> to <paramref name="last"/>.</summary>

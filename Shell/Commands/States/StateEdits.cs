@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -46,7 +47,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         _ => text,
     };
 
-    private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(IBackup backup, StateFilter filter)
+    private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(BackupFile backup, StateFilter filter)
     {
         List<(StateAddress Address, RecordHead Head)> found = [];
         await foreach (BackupRow row in backup.ReadAsync(token))
