@@ -36,7 +36,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
         services.AddSingleton<IGrainStates>(provider => new GrainStates(
             new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()),
-                provider.GetRequiredService<IGrainFactory>()));
+            provider.GetRequiredService<IGrainFactory>()));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();

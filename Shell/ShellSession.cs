@@ -128,7 +128,10 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         : throw new ShellException("LineTooLong",
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
-    private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) => new(
-        new ShellContext(store, administration, faults, nodes, _options, output) { TakeInput = takeInput,
-            States = States });
+    private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) =>
+        new(new ShellContext(store, administration, faults, nodes, _options, output)
+        {
+            TakeInput = takeInput,
+            States = States
+        });
 }

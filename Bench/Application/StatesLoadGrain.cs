@@ -52,8 +52,8 @@ internal sealed class StatesLoadGrain(IGrainStates grainStates) : Grain, IStates
 
     private long _lastNumber = int.MaxValue;
 
-    private IGrainStorage Storage => ServiceProvider.GetRequiredKeyedService<IGrainStorage>(
-        ApplicationSilo.RaftStorage);
+    private IGrainStorage Storage =>
+        ServiceProvider.GetRequiredKeyedService<IGrainStorage>(ApplicationSilo.RaftStorage);
 
     public Task<double> Fill(int states) => RateAsync(() => ForAllAsync(states, number =>
         Storage.WriteStateAsync("indexed", IdOf(number), new GrainState<IndexedState>(new() { Number = number }))));

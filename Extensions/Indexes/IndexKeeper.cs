@@ -44,8 +44,8 @@ internal sealed class IndexKeeper(
     {
         if (index.Shape.IsUnique) return;
         string marks = index.Marks(rows.Service);
-        await foreach (KeyValueEntry[] page in Store.ScanAsync(KeyRange.Prefix(marks), default, token)
-            .Chunk(PageStates))
+        await foreach (KeyValueEntry[] page in
+            Store.ScanAsync(KeyRange.Prefix(marks), default, token).Chunk(PageStates))
         {
             StateAddress[] states = Array.ConvertAll(page, mark => StateAddress.Parse(
                 [.. ProviderKeys.Encode(StateKind.Root), .. mark.Key.Span[marks.Length..]])
@@ -128,8 +128,8 @@ internal sealed class IndexKeeper(
                 if (ReferenceEquals(newer, catalog) && !catalog.NeedsUpkeep) throw RowFormat.Unreadable(state.GuardKey);
                 catalog = newer;
             }
-            else if (
-                ties.FindClaim(conflict) is not null && await Store.GetAsync(conflict.Key, default, token) is { } owner)
+            else if (ties.FindClaim(conflict) is not null
+                && await Store.GetAsync(conflict.Key, default, token) is { } owner)
             {
                 return $"The state {state} has the same value as {StateAddress.Parse(owner.Span)}.";
             }

@@ -23,8 +23,8 @@ internal readonly record struct RecordVersion(long Number, bool HasChunks)
         ReadOnlySpan<char> version = at < 0 ? etag : etag.AsSpan(..at);
         bool hasChunks = version.EndsWith('+');
         long stamp = 0;
-        return long.TryParse(hasChunks ? version[..^1] : version, NumberStyles.None, null,
-            out long number) && number > 0
+        return long.TryParse(hasChunks ? version[..^1] : version, NumberStyles.None, null, out long number)
+            && number > 0
             && (at < 0 || long.TryParse(etag.AsSpan(at + 1), NumberStyles.AllowHexSpecifier, null, out stamp))
             ? new RecordVersion(number, hasChunks) { OldStamp = at < 0 ? null : stamp }
             : new RecordVersion(long.MaxValue, HasChunks: false);

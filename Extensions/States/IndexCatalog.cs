@@ -96,10 +96,12 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
     public IndexCatalog Rebuild(IndexShape shape)
     {
         if (Find(shape) is not { } newest) return this;
-        IndexCatalog rest = Indexes.Where(index => index.Shape == shape).Skip(1).Aggregate(
-            this, (all, one) => all.Drop(one));
-        return rest.Reguard(newest.Kinds)
-            with { Indexes = [.. rest.Indexes, new(rest.Epoch + 1, shape, newest.Kinds)] };
+        IndexCatalog rest =
+            Indexes.Where(index => index.Shape == shape).Skip(1).Aggregate(this, (all, one) => all.Drop(one));
+        return rest.Reguard(newest.Kinds) with
+        {
+            Indexes = [.. rest.Indexes, new(rest.Epoch + 1, shape, newest.Kinds)]
+        };
     }
 
     /// <summary>Stores the progress of a build, and drops the predecessors of an index that is ready.</summary>
@@ -119,7 +121,7 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
             reader.ReadList(_ => new GuardedKind(ReadKind(reader), reader.ReadNumber(), reader.ReadBoolean())),
             reader.ReadList(_ => new StoredIndex(reader.ReadNumber(),
                 new IndexShape(reader.ReadString(), reader.ReadString(), reader.ReadBoolean()),
-                    reader.ReadList(ReadKind))
+                reader.ReadList(ReadKind))
             {
                 Stage = (IndexStage)reader.ReadByte(),
                 After = reader.ReadString(),

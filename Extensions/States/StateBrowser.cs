@@ -24,7 +24,7 @@ internal sealed class StateBrowser(IKeyValueStore store)
     /// <param name="after">The key of a row that was listed; null for the start.</param>
     public async IAsyncEnumerable<(StateAddress Address, KeyValueEntry Row)> ListAsync(
         StateFilter filter, bool keysOnly, byte[]? after = null,
-            [EnumeratorCancellation] CancellationToken token = default)
+        [EnumeratorCancellation] CancellationToken token = default)
     {
         bool isPastOld = after is not null && StateAddress.Parse(after) is { OldHash: null };
         if (!isPastOld)
@@ -56,8 +56,8 @@ internal sealed class StateBrowser(IKeyValueStore store)
         while (await store.ScanAsync(rest, new ScanOptions(Limit: 1) { KeysOnly = true }, token).ToArrayAsync(token)
             is [var row])
         {
-            if (ProviderKeys.Describe(row.Key)
-                .Split('/') is [_, _, var service, var provider, var type, var name, _, ..]
+            if (ProviderKeys.Describe(row.Key).Split('/')
+                is [_, _, var service, var provider, var type, var name, _, ..]
                 && new StateKind(service, provider, type, name) is var kind
                 && row.Key.Span.StartsWith(ProviderKeys.Encode(kind.Prefix)))
             {

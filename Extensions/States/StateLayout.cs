@@ -58,7 +58,7 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         {
             if (_advance is not var (at, last)
                 || (last.IsCompleted
-                && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
+                    && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
                 _advance = (Stopwatch.GetTimestamp(), Task.Run(TryAdvanceAsync, CancellationToken.None));
             work = _advance.Value.Work;
         }
@@ -143,8 +143,7 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         long bytes = 0;
         foreach ((StateAddress address, KeyValueEntry row) in batch)
         {
-            // Every write has its own stamp, so the value stands for the version. A large value was not kept, and
-            // fails.
+            // Every write has its own stamp, so the value stands for the version. A large one fails here.
             all.RequireValue(row.Key, row.Value).RequireAbsent(address.RowKey).Delete(row.Key)
                 .Put(address.RowKey, row.Value);
             bytes += (2 * row.Value.Length) + (5 * row.Key.Length);

@@ -151,7 +151,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     /// the value is free again.</returns>
     private async Task<bool> IsSharedAsync(
         StateAddress address, StateChange change, StoredIndex index, ReadOnlyMemory<byte> entry,
-            CancellationToken token)
+        CancellationToken token)
     {
         if (await store.GetAsync(entry, default, token) is not { } owner) return false;
         int start = index.Entries(service).Length;

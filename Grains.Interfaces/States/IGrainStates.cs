@@ -53,8 +53,7 @@ public sealed record StoredState<TState>(
 {
     /// <summary>
     /// Whether <see cref="Id"/> is only the start of the grain's id and a hash, so that it names no grain. Version
-    /// 0.2.0
-    /// has kept ids of more than 128 characters so. The grain's next write stores the whole.
+    /// 0.2.0 has kept ids of more than 128 characters so. The grain's next write stores the whole.
     /// </summary>
     [Id(4)]
     public bool IsIdShortened { get; init; }

@@ -58,8 +58,7 @@ public sealed class GrainStateMove
     /// <exception cref="InvalidOperationException">The move has not begun, or it goes the other way.</exception>
     public Task<CopyReport> CopyOutAsync(CopyOptions? options = null, CancellationToken cancellationToken = default) =>
         CopyAsync(new StoreSource(_services.GetStore(), _stages.States), MoveDirection.Out,
-            options ?? new CopyOptions(),
-            cancellationToken);
+            options ?? new CopyOptions(), cancellationToken);
 
     private async Task<CopyReport> CopyAsync(
         StateSource source, MoveDirection direction, CopyOptions options, CancellationToken token)

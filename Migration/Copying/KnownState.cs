@@ -20,8 +20,8 @@ internal abstract class KnownState
         IServiceProvider services, IEnumerable<(Type Grain, Type State, string Name)> more, string provider)
     {
         var types = services.GetRequiredService<GrainTypeResolver>();
-        return [.. more.Select(one => new DeclaredState(one.Grain, types.GetGrainType(one.Grain), one.State,
-            one.Name, provider))
+        return [.. more
+            .Select(one => new DeclaredState(one.Grain, types.GetGrainType(one.Grain), one.State, one.Name, provider))
             .Concat(DeclaredState.FindAll(services))
             .DistinctBy(declared => (declared.GrainClass, declared.Name, declared.Provider)).Select(declared =>
             {

@@ -41,8 +41,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     public string Prefix { get; } = ProviderKeys.Prefix("moves", services.GetCluster().ServiceId, name);
 
     /// <summary>The provider's states in the store.</summary>
-    public StateFilter States { get; } = new(
-        ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+    public StateFilter States { get; } =
+        new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
 
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
@@ -124,8 +124,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     private InvalidOperationException Outdated() =>
         new($"The store has had states of the grain storage '{name}' before, "
         + "which would hide those of the other provider. If they are current, remove MoveIntoOrleansRaft. "
-        + "If not, begin "
-        + "with a new store.");
+        + "If not, begin with a new store.");
 
     private Task<CompareAndSetResult> AdvanceAsync(MoveStage? from, MoveStage to, CancellationToken token) =>
         Store.CompareAndSetAsync(

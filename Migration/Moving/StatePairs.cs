@@ -46,9 +46,11 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             if (!writes) return (PairOutcome.Different, version, theirs.ETag);
 
             StateChange import = theirs.RecordExists ? states.Write(state, theirs.State) : states.Clear<T>();
-            RecordWrite write = await states.ChangeAsync<T>(state, version,
-                import with { Stamp = (ImportMark << 16) | (import.Stamp & 0xffff),
-                    Require = stages.RequireMoving }, token);
+            RecordWrite write = await states.ChangeAsync<T>(state, version, import with
+            {
+                Stamp = (ImportMark << 16) | (import.Stamp & 0xffff),
+                Require = stages.RequireMoving
+            }, token);
             if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);
             if (write.Refusal is not null) return (PairOutcome.Newer, version, null);
         }

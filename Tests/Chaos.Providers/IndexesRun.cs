@@ -90,8 +90,8 @@ internal sealed class IndexesRun(Silos silos)
     /// <summary>Each seat has one writer. Most numbers are taken, so many writes are refused.</summary>
     private async Task WriteAsync(int writer, CancellationToken stop)
     {
-        for (var random = new Random(writer); !stop.IsCancellationRequested; await Task.Delay(50,
-            CancellationToken.None))
+        for (var random = new Random(writer); !stop.IsCancellationRequested;
+            await Task.Delay(50, CancellationToken.None))
         {
             int seat = (random.Next(Seats / Writers) * Writers) + writer;
             var next = new Seat(random.Next(4) == 0 ? null : random.Next(Seats), random.Next(5));
@@ -125,11 +125,11 @@ internal sealed class IndexesRun(Silos silos)
         StoredState<Seat>[] numbered = [.. all.Where(seat => seat.State.Number is not null)];
         if (numbered.CountBy(seat => seat.State.Number!.Value).Any(number => number.Value > 1))
             return "two states have the same number";
-        foreach ((string index, IEnumerable<StoredState<Seat>> expected) in new[] { ("number", numbered),
-            ("colour", [.. all]) })
+        foreach ((string index, IEnumerable<StoredState<Seat>> expected) in
+            new[] { ("number", numbered), ("colour", [.. all]) })
         {
-            List<GrainId> found = await states.Index<Seat>(index).RangeAsync(null, null).Select(
-                seat => seat.Id).ToListAsync();
+            List<GrainId> found =
+                await states.Index<Seat>(index).RangeAsync(null, null).Select(seat => seat.Id).ToListAsync();
             if (!found.Order().SequenceEqual(expected.Select(seat => seat.Id).Order()))
                 return $"the index {index} finds {found.Count} of {expected.Count()} states";
         }

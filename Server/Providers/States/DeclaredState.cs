@@ -10,8 +10,8 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>A state that a grain class has, whichever provider keeps it.</summary>
-internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type StateClass, string Name,
-    string Provider)
+internal sealed record DeclaredState(
+    Type GrainClass, GrainType GrainType, Type StateClass, string Name, string Provider)
 {
     /// <summary>Finds the states that the constructors and base classes of this silo's grain classes show.</summary>
     public static DeclaredState[] FindAll(IServiceProvider services)
@@ -53,9 +53,8 @@ internal sealed record DeclaredState(Type GrainClass, GrainType GrainType, Type 
                 yield return (state, NameOf(persistent.StateName), persistent.StorageName);
             if (parameter.GetCustomAttribute<TransactionalStateAttribute>() is { } transactional)
             {
-                yield return (
-                    typeof(TransactionalStateRecord<>).MakeGenericType(state), NameOf(transactional.StateName),
-                    transactional.StorageName);
+                yield return (typeof(TransactionalStateRecord<>).MakeGenericType(state),
+                    NameOf(transactional.StateName), transactional.StorageName);
             }
 
             string NameOf(string? given) => string.IsNullOrEmpty(given) ? parameter.Name! : given;

@@ -45,9 +45,8 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         }
         catch (Exception failure)
         {
-            throw new KeyValueArgumentException(
-                "BadArgument",
-                    $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
+            throw new KeyValueArgumentException("BadArgument",
+                $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
         }
         await states.Rows.Layout.RequireMovedAsync(token);
         await states.RegisterAsync(rules, address.Kind, token);

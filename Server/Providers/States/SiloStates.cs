@@ -74,8 +74,8 @@ internal sealed class SiloStates(
     {
         if (!rules.Shapes.Any() || !await HasAllAsync(token)
             || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
-        (Type, StateKind?) key = (
-            rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
+        (Type, StateKind?) key =
+            (rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
         Lazy<Task> work = _registered.GetOrAdd(key, _ => new(() => Task.Run(() => AddIndexesAsync(rules, kind))));
         try
         {
@@ -103,8 +103,8 @@ internal sealed class SiloStates(
     {
         // Only the store knows the type arguments of generic grains.
         List<StateKind> stored = await new StateBrowser(Rows.Store).KindsAsync(new(_service), default).ToListAsync();
-        string[] kinds =
-            [.. Declared.Select(state => state.Kind).Concat(stored).Where(known => ClassOf(known) == rules.Class)
+        string[] kinds = [.. Declared.Select(state => state.Kind).Concat(stored)
+            .Where(known => ClassOf(known) == rules.Class)
             .Concat(kind is { } one ? [one] : []).Select(covered => covered.Prefix).Distinct()];
         await Rows.Catalog.ChangeAsync(
             catalog => rules.Shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);

@@ -29,8 +29,8 @@ internal sealed class StateQueries(SiloStates states)
     public async Task<StatePage<T>?> QueryAsync<T>(IndexQuery query, CancellationToken token)
     {
         if (states.RulesOf<T>() is not { } rules
-            || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not (
-            { } shape, var valueOf)) return null;
+            || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not ({ } shape, var valueOf))
+            return null;
         if (!await states.HasAllAsync(token))
             throw new UnavailableException(
                 $"The index '{shape.Name}' is built once the states have finished moving in.");
@@ -68,8 +68,8 @@ internal sealed class StateQueries(SiloStates states)
             $"The index '{shape.Name}' is being built, and has {index.Visited} states so far. Try again."),
         null => throw new InvalidOperationException($"The index '{shape.Name}' has been dropped."),
         _ => throw new InvalidOperationException($"The build of the index '{shape.Name}' has met {index.ProblemCount} "
-            + "problems. Mend them, and run: kv state "
-            + $"rebuild {shape.Name}. {string.Join(' ', index.Problems.Take(3))}"),
+            + $"problems. Mend them, and run: kv state rebuild {shape.Name}. "
+            + $"{string.Join(' ', index.Problems.Take(3))}"),
     };
 
     private static byte[] ParsePlace(string after) => Base64Url.IsValid(after) && after.Length < 4096

@@ -49,8 +49,8 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     private static StateFacts? Cleared<T>(StateRules<T>? rules) =>
         rules?.TimeToLive is null ? null : StateFacts.None with { MayExpire = true };
 
-    private Func<ReadOnlyMemory<byte>, StateFacts> FactsBy(StateRules rules) => stored =>
-        rules.FactsOf(stored, options);
+    private Func<ReadOnlyMemory<byte>, StateFacts> FactsBy(StateRules rules) =>
+        stored => rules.FactsOf(stored, options);
 
     private sealed class Row(StateRows rows, StateAddress address) : IStateRow
     {
@@ -61,8 +61,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 
         public Task<RecordWrite> WriteAsync(
             ReadOnlyMemory<byte> value, RecordVersion expected, long stamp, bool useReserve, CancellationToken token) =>
-            rows.ChangeAsync(
-                address, expected, new StateChange(
-                    value, StateFacts.None) { Stamp = stamp, UseReserve = useReserve }, token);
+            rows.ChangeAsync(address, expected,
+                new StateChange(value, StateFacts.None) { Stamp = stamp, UseReserve = useReserve }, token);
     }
 }

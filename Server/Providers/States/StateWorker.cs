@@ -45,8 +45,8 @@ internal sealed partial class StateWorker(
             catch (Exception failure)
 #pragma warning restore CA1031
             {
-                bool isPassing = failure is UnavailableException or OutcomeUnknownException
-                    or OperationCanceledException;
+                bool isPassing =
+                    failure is UnavailableException or OutcomeUnknownException or OperationCanceledException;
                 if (!token.IsCancellationRequested && failure.Message != reported)
                     LogFailed(logger, isPassing ? LogLevel.Debug : LogLevel.Warning, job, reported = failure.Message);
             }
@@ -107,8 +107,8 @@ internal sealed partial class StateWorker(
     {
         var locks = new RaftLockProvider(
             Rows.Store, new OrleansRaftLockOptions { InstanceName = "orleans-raft:states" });
-        await using RaftLockHandle? turn = await locks.CreateLock($"{Rows.Service} {job}").TryAcquireAsync(
-            default, token);
+        await using RaftLockHandle? turn =
+            await locks.CreateLock($"{Rows.Service} {job}").TryAcquireAsync(default, token);
         if (turn is not null) await work();
     }
 

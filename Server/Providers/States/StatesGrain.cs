@@ -22,8 +22,8 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
         AskAsync(calls => calls.Query<T>(query, cancellationToken), other => other.Query<T>(query, cancellationToken));
 
     public Task<bool?> TryDeleteTransactional<T>(
-        GrainId grain, string name, string provider, CancellationToken cancellationToken) where T
-            : class, new() => AskAsync(
+        GrainId grain, string name, string provider, CancellationToken cancellationToken)
+        where T : class, new() => AskAsync(
         calls => calls.TryDeleteTransactional<T>(grain, name, provider, cancellationToken),
         other => other.TryDeleteTransactional<T>(grain, name, provider, cancellationToken));
 

@@ -43,8 +43,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     {
         if (key.Span.StartsWith("~orleans/"u8))
             Options.Log.WriteLine("Warning: keys below ~orleans/ are reserved for the providers, and a "
-                + "change can break "
-                + "them. The command state changes a grain's state safely.");
+                + "change can break them. The command state changes a grain's state safely.");
     }
 
     /// <summary>Commits a transaction. Prints <c>OK</c>, or <c>MISMATCH</c> and a description of the first condition that

@@ -30,8 +30,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
             byte[]? after = null;
             do
             {
-                IndexCheck part = (
-                    context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
+                IndexCheck part =
+                    (context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
                     ?? throw new ShellException("Refused", "this needs a running silo that has the index");
                 foreach (string problem in part.Problems) context.Output.Text(problem);
                 await context.Output.FlushIfFullAsync();

@@ -47,8 +47,8 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         StateFilter filter = StateWords.FilterOf(arguments, hasKey: false, arguments.Count);
         // A grain may have several states, and a state that moves is found twice.
         HashSet<string>? seen = await _states.KindsAsync(filter, token).Skip(1).AnyAsync(token) ? [] : null;
-        await foreach (
-            (StateAddress address, KeyValueEntry row) in _states.ListAsync(filter, keysOnly: false, token: token))
+        await foreach ((StateAddress address, KeyValueEntry row) in
+            _states.ListAsync(filter, keysOnly: false, token: token))
         {
             if (address.OldHash is not null) seen ??= [];
             if (RecordHead.Decode(row.Key, row.Value) is (null, null) || seen?.Add(address.Key) == false) continue;

@@ -16,9 +16,8 @@ internal static class StateWords
             hasKey ? IdOf(arguments[2]) : null);
     }
 
-    public static string? NameOf(Word? word) => word is { } name
-        ? PartOf(name, ProviderKeys.Part(name.ToText("a name")))
-        : null;
+    public static string? NameOf(Word? word) =>
+        word is { } name ? PartOf(name, ProviderKeys.Part(name.ToText("a name"))) : null;
 
     public static string IdOf(Word word) => PartOf(word, ProviderKeys.Part(word.Bytes.Span));
 

@@ -74,8 +74,8 @@ public sealed class MoveTests
         [
             .. new[] { guid, Guid.Empty }.Select(key => Grains.GetGrain<IGuidNote>(key)),
             .. new[] { 0, 1, 2, 3, -1, long.MinValue }.Select(key => Grains.GetGrain<IIntegerNote>(key)),
-            .. new[] { "x", "a/b+c", "\u00e9\u20ac %", "007", $"{guid:N}" }.Select(
-            key => Grains.GetGrain<IStringNote>(key)),
+            .. new[] { "x", "a/b+c", "\u00e9\u20ac %", "007", $"{guid:N}" }
+                .Select(key => Grains.GetGrain<IStringNote>(key)),
             Grains.GetGrain<IGuidCompoundNote>(guid, "a+b"), Grains.GetGrain<IIntegerCompoundNote>(0, "x/y"),
             Grains.GetGrain<IOldStyleNote>(7),
         ];

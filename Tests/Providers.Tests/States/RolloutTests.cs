@@ -163,8 +163,9 @@ public sealed class RolloutTests(SharedCluster cluster)
     private StateAddress Address(string key) => new(Kind, key) { OldHash = 42 };
 
     private async Task<string?> ReadAsync(StateRows rows, string key) =>
-        await rows.ReadAsync(Address(key), default) is { Value: { } value } ? Encoding.UTF8.GetString(
-            value.Span) : null;
+        await rows.ReadAsync(Address(key), default) is { Value: { } value }
+            ? Encoding.UTF8.GetString(value.Span)
+            : null;
 
     /// <param name="known">An index over the whole value.</param>
     private Task<RecordWrite> WriteAsync(
