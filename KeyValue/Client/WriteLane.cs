@@ -9,7 +9,10 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(client, group, RequestKind.Write)
 {
-    private readonly CommandBatchWriter _writer = new();
+    // One for each lane would keep the largest batch that was ever sent to each group.
+    [ThreadStatic]
+    private static CommandBatchWriter? t_writer;
+
     private SessionId? _session;
     private ulong _lastSequence;
     private int _clustersReplaced = client.ClustersReplaced;
@@ -29,11 +32,12 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         bool usesReserve = Array.Exists(sent, static operation => operation.Refusal is not null);
         if (usesReserve) sent = KeepRefused(sent);
 
-        _writer.Reset();
+        CommandBatchWriter writer = t_writer ??= new CommandBatchWriter();
+        writer.Reset();
         foreach (PendingOperation operation in sent)
-            _writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
+            writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
 
-        GroupReply reply = await ExecuteAsync(_writer.ToArray(), usesReserve ? RequestKind.WriteFromReserve : null);
+        GroupReply reply = await ExecuteAsync(writer.ToArray(), usesReserve ? RequestKind.WriteFromReserve : null);
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
@@ -131,9 +135,9 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     {
         // This attempt sends none of the batch, so a call that expires meanwhile counts as not sent.
         foreach (PendingOperation operation in batch) operation.IsSent = false;
-        _writer.Reset();
-        _writer.AddUnsessioned(Operation.OpenSession(Client.Limits.SessionTimeoutMilliseconds));
-        GroupReply reply = await ExecuteAsync(_writer.ToArray());
+        var writer = new CommandBatchWriter();
+        writer.AddUnsessioned(Operation.OpenSession(Client.Limits.SessionTimeoutMilliseconds));
+        GroupReply reply = await ExecuteAsync(writer.ToArray());
         if (reply.Status == GroupReplyStatus.Answered)
         {
             OperationAnswer answer = OperationAnswer.ReadAll(reply.Answers.Span)[0];

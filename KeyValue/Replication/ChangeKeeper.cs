@@ -90,6 +90,7 @@ internal sealed class ChangeKeeper
         // restore's base version, so forgetting the changes up to here makes it start again.
         if (_entry.BeginsRestore && _ring is not null)
             _ring = new ChangeRing(_replica.State.LastVersion) { WasWatched = _ring.WasWatched };
+        _entry.End();
         if (effects.MergeStep == OperationKind.TakeOver && _replica.State.TakenOver is { } taken)
         {
             // After the merge, the source group's watchers ask this group.

@@ -27,6 +27,8 @@ internal readonly record struct RowChange(
 /// </summary>
 internal sealed class RowChanges
 {
+    private const int KeptChanges = 512;
+
     private readonly List<RowChange> _changes = [];
     private ReadOnlyMemory<byte> _payload;
 
@@ -54,6 +56,13 @@ internal sealed class RowChanges
         Cleared.Clear();
         (AreRestored, BeginsRestore, Unlisted) = (false, false, null);
         _payload = payload;
+    }
+
+    /// <summary>Lets go of the entry. Otherwise each idle group would keep its last one, however large.</summary>
+    public void End()
+    {
+        Begin(default);
+        if (_changes.Capacity > KeptChanges) _changes.Capacity = 0;
     }
 
     public void AddPut(
