@@ -31,7 +31,8 @@ public static class OrleansRaftJournalingExtensions
         ProviderServices.RequireStore(builder);
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
-            services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey));
+            services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
+            services.GetRequiredService<IClusterMembershipService>()));
     }
 
     /// <summary>
@@ -50,8 +51,7 @@ public static class OrleansRaftJournalingExtensions
 
     /// <summary>
     /// Orleans gives the JSON of all journals a resolver for its jobs. As the only one, it would turn reflection off,
-    /// and
-    /// no durable grain could store a class of the application.
+    /// and no durable grain could store a class of the application.
     /// </summary>
     private static void KeepReflection(JsonJournalOptions options)
     {

@@ -11,7 +11,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
 {
     private const int MostAttempts = 50;
 
-    private readonly RecordStore _records = new(store);
+    public RecordStore Records { private get; init; } = new(store);
 
     public IKeyValueStore Store => store;
 
@@ -26,9 +26,9 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     {
         // In this order, a row that moves between the two reads is found.
         if (Layout.Known != LayoutStage.Moved && address.OldHash is not null
-            && await _records.ReadAsync(address.OldRowKey, token) is { } old)
+            && await Records.ReadAsync(address.OldRowKey, token) is { } old)
             return AsOld(old);
-        return await _records.ReadAsync(address.RowKey, token);
+        return await Records.ReadAsync(address.RowKey, token);
     }
 
     /// <inheritdoc cref="RecordStore.FenceAsync"/>
@@ -37,7 +37,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     {
         LayoutStage stage = read is null ? await Layout.AdvanceAsync(token) : LayoutStage.Moved;
         bool isOld = stage == LayoutStage.Old || read?.Version.OldStamp is not null;
-        StoredRecord? fenced = await _records.FenceAsync(isOld ? address.OldRowKey : address.RowKey, read, stamp, token,
+        StoredRecord? fenced = await Records.FenceAsync(isOld ? address.OldRowKey : address.RowKey, read, stamp, token,
             transaction => Layout.RequireCreatable(transaction, address, stage));
         if (fenced is null) await Layout.ReadAsync(token);
         return isOld && fenced is not null ? AsOld(fenced) : fenced;
@@ -206,8 +206,8 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         // With events the row stays. If the answer is lost, only the row can tell that they were stored.
         bool deletes = change is { Value: null, KeepsRow: false, Events: null };
         return change.Value is { } value
-            ? _records.WriteAsync(key, value, expected, token, change.Stamp, change.UseReserve, Also)
-            : _records.ClearAsync(key, expected, deletes, token, Also, change.Stamp);
+            ? Records.WriteAsync(key, value, expected, token, change.Stamp, change.UseReserve, Also)
+            : Records.ClearAsync(key, expected, deletes, token, Also, change.Stamp);
 
         void Also(StoreTransaction transaction)
         {

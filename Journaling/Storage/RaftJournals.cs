@@ -7,7 +7,8 @@ namespace Orleans.Raft.Journaling;
 
 /// <summary>All journals of one provider.</summary>
 /// <param name="formatKey">The format that this silo writes.</param>
-internal sealed class RaftJournals(IKeyValueStore store, JournalKeys keys, string formatKey)
+internal sealed class RaftJournals(
+    IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
     public IJournalStorage CreateStorage(JournalId journalId)
@@ -20,17 +21,23 @@ internal sealed class RaftJournals(IKeyValueStore store, JournalKeys keys, strin
     }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
-        JournalCatalogListOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken =
-            default)
+        JournalCatalogListOptions? options = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
         KeyRange range = keys.Entries(options);
         bool hasMetadata = options?.IncludeMetadata ?? false;
         if (!range.Contains(range.Start.Span)) yield break;
+        var shards = new RestoredShards(membership);
         await foreach (KeyValueEntry entry in store.ScanAsync(range, default, cancellationToken))
         {
             cancellationToken.ThrowIfCancellationRequested();
             (CatalogRow row, IJournalMetadata metadata) = CatalogRow.Decode(entry.Key, entry.Value);
+            if (await shards.IsFromAnotherClusterAsync(metadata, cancellationToken))
+            {
+                metadata = await CreateStorage(new JournalId(row.Id)).UpdateMetadataAsync(
+                    set: null, [RestoredShards.VersionProperty], metadata.ETag, cancellationToken) ?? metadata;
+            }
             yield return new JournalCatalogEntry(new JournalId(row.Id), hasMetadata ? metadata : null);
         }
     }

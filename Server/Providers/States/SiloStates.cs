@@ -18,8 +18,11 @@ internal sealed class SiloStates(
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
     private readonly ConcurrentDictionary<(Type, StateKind?), Lazy<Task>> _registered = [];
 
-    public StateRows Rows => LazyInitializer.EnsureInitialized(
-        ref field, () => new StateRows(services.GetStore(), _service, IsUpgradedAsync));
+    public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
+        new StateRows(services.GetStore(), _service, IsUpgradedAsync)
+        {
+            Records = services.GetRequiredService<RecordStore>(),
+        });
 
     public IEnumerable<StateRules> AllRules => _rules.Values;
 

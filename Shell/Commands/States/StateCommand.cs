@@ -67,14 +67,7 @@ internal sealed class StateCommand : ShellCommand
             .FirstOrDefault(arguments.Has) is { } unused)
             throw new ShellException("BadOption",
                 $"--{unused} does not belong to state {VerbOf(arguments)}; see help state");
-        try
-        {
-            await run();
-        }
-        catch (InvalidDataException unreadable)
-        {
-            throw new ShellException("Refused", unreadable.Message);
-        }
+        await run();
     }
 
     private string? VerbOf(CommandArguments arguments) => arguments.Count == 0

@@ -22,6 +22,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         value = AsUtf8(value);
         if (!StateViews.IsJson(value.Span))
             throw new ShellException("BadArgument", "the state is not JSON in UTF-8 or UTF-16; nothing was written");
+        if (value.Span.Trim(" \t\r\n"u8).SequenceEqual("null"u8))
+            throw new ShellException("BadArgument", "a state cannot be null; state del clears it");
         await ChangeAsync(await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1)), value);
     }
 

@@ -20,7 +20,7 @@ public sealed class CallRulesTests
     [Fact]
     public void A_data_token_may_call_only_the_client_interfaces_of_the_store()
     {
-        Assert.Equal([nameof(IBundleGrain), nameof(IKvGrain), nameof(IRouterGrain)], StoreMethods
+        Assert.Equal([nameof(IBundleGrain), nameof(IKvGrain), nameof(IRouterGrain), "IStatesGrain"], StoreMethods
             .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))
             .Select(method => method.DeclaringType!.Name).Distinct().Order());
         Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
@@ -47,7 +47,7 @@ public sealed class CallRulesTests
     [Fact]
     public void One_unlisted_command_makes_its_whole_batch_need_an_administrator()
     {
-        Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20, 24], Allowed(kind =>
+        Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20, 24, 26], Allowed(kind =>
             CallRules.NamePrivileged(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
         Assert.NotNull(CallRules.NamePrivileged(Group, RequestKind.Write, [0xFF]));
     }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.DurableJobs;
 using Orleans.Journaling;
 using Orleans.Raft.Extensions;
@@ -102,6 +103,18 @@ public sealed class JournalTests(SharedCluster cluster)
         Assert.Equal("json:aaa", await ReadAsync(journal));
     }
 
+    [Theory]
+    [InlineData("1", true)]
+    [InlineData("9999", false)]
+    public async Task A_shard_of_jobs_loses_a_membership_version_of_another_cluster(string version, bool keepsIt)
+    {
+        RaftJournals journals = JournalsOn(cluster.Store);
+        await journals.CreateStorage(new JournalId("jobs/shards/1"))
+            .CreateIfNotExistsAsync(new Dictionary<string, string> { [RestoredShards.VersionProperty] = version });
+        JournalCatalogEntry shard = await journals.ListAsync(new() { IncludeMetadata = true }).SingleAsync();
+        Assert.Equal(keepsIt, shard.Metadata!.Properties.ContainsKey(RestoredShards.VersionProperty));
+    }
+
     [Fact]
     public async Task Metadata_changes_by_its_own_ETag_and_does_not_disturb_the_writer()
     {
@@ -153,7 +166,8 @@ public sealed class JournalTests(SharedCluster cluster)
         return consumer.Text;
     }
 
-    private RaftJournals JournalsOn(IKeyValueStore store) => new(store, new JournalKeys("test", _name), "json");
+    private RaftJournals JournalsOn(IKeyValueStore store) => new(
+        store, new JournalKeys("test", _name), "json", cluster.Silo.GetRequiredService<IClusterMembershipService>());
 
     private IJournalStorage Open(IKeyValueStore? store = null) =>
         JournalsOn(store ?? cluster.Store).CreateStorage(new JournalId("j"));
