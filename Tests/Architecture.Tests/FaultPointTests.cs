@@ -20,6 +20,7 @@ public sealed partial class FaultPointTests
         // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
+        "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
     ];
 
     [Theory]
