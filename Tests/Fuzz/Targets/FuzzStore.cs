@@ -83,7 +83,8 @@ internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFault
         ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await Task.CompletedTask;
-        if (!start.IsEmpty) yield return new KeyValueEntry(start, end);
+        // A scan that goes on after that row finds no more.
+        if (start.Span is [.., not 0]) yield return new KeyValueEntry(start, end);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) => Task.FromResult(s_status);
