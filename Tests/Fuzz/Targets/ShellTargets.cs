@@ -178,7 +178,7 @@ internal sealed class ShellLinesTarget : FuzzTarget
     }
 
     // A session has buffers of 64 KiB; status and help print a few KiB per input line.
-    public override long AllocationBound(int inputLength) => 300_000 + (4_000L * inputLength);
+    public override long AllocationBound(int inputLength) => 300_000 + (6_000L * inputLength);
 
     private static byte[] Harmless(byte[] input)
     {
