@@ -88,11 +88,14 @@ internal sealed class StatesLoadGrain(IGrainStates grainStates) : Grain, IStates
         await Task.Run(() => ForAllAsync(states, number =>
             old.WriteStateAsync("moved", IdOf(number), new GrainState<PlainState>(new()))));
         var move = ServiceProvider.GetRequiredKeyedService<GrainStateMove>(ApplicationSilo.MovingStorage);
-        return await RateAsync(async () => await move.CopyInAsync(
+        await move.BeginAsync();
+        double rate = await RateAsync(async () => await move.CopyInAsync(
             StateSource.Grains(Enumerable.Range(0, states).Select(IdOf).ToAsyncEnumerable()),
             new CopyOptions { Parallelism = Callers }) is var report && report.IsComplete
             ? (int)report.Copied
             : throw new BenchException($"{report}"));
+        await move.FinishAsync();
+        return rate;
     }
 
     private static async Task<double> RateAsync(Func<Task<int>> work)

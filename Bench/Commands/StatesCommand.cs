@@ -19,6 +19,9 @@ internal static class StatesCommand
             await cluster.StartAsync(TimeSpan.FromDays(1), cancellation);
             Console.WriteLine($"{MachineFacts.Describe(data)}; {count:N0} states of 200 bytes");
             var load = cluster.Grains.GetGrain<IStatesLoadGrain>(0);
+            // Indexes are kept up only once the move has finished.
+            Console.WriteLine(
+                $"moving in, with the comparison: {await load.MoveIn(count).WaitAsync(cancellation):N0}/s");
             Console.WriteLine($"new indexed states: {await load.Fill(count).WaitAsync(cancellation):N0}/s");
             List<double?>[] rates = [[], []];
             for (int turn = 0; turn < 2 * parsed.GetValue(runs); turn++)
@@ -30,8 +33,6 @@ internal static class StatesCommand
             Console.WriteLine(
                 $"one caller, p50: find {find:0.00} ms, read by id {read:0.00} ms, ratio {find / read:0.0}");
             Console.WriteLine($"listing: {await load.List().WaitAsync(cancellation):N0}/s");
-            Console.WriteLine(
-                $"moving in, with the comparison: {await load.MoveIn(count).WaitAsync(cancellation):N0}/s");
         });
         return command;
     }
