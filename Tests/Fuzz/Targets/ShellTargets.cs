@@ -177,8 +177,8 @@ internal sealed class ShellLinesTarget : FuzzTarget
         if (!reading.IsAccepted && !failed) throw new FindingException("the exit code is 1, but no error was printed");
     }
 
-    // A session has buffers of 64 KiB; status and help print a few KiB per input line.
-    public override long AllocationBound(int inputLength) => 300_000 + (6_000L * inputLength);
+    // A session has buffers of 64 KiB; a line of five bytes, help, allocates about 50 KiB.
+    public override long AllocationBound(int inputLength) => 300_000 + (14_000L * inputLength);
 
     private static byte[] Harmless(byte[] input)
     {
