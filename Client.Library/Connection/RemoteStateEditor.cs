@@ -9,8 +9,8 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
     private readonly RemoteStateCalls _calls = new(grains);
 
     public async Task<RecordWrite?> PutAsync(
-        StateAddress address, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token) =>
-        await _calls.Grain.Put(address.RowKey, address.WholeId, value.ToArray(), expected.ETag, token)
+        StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token) =>
+        await _calls.Grain.Put(address.RowKey, address.WholeId, value?.ToArray(), expected.ETag, token)
             is var (applied, version)
             ? new RecordWrite(applied, new RecordVersion(version, HasChunks: false))
             : null;

@@ -3,8 +3,9 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Asks a silo that knows a state's class and its indexes. Each call returns null if no silo does.</summary>
 internal interface IStateEditor
 {
+    /// <param name="value">Null clears the state.</param>
     Task<RecordWrite?> PutAsync(
-        StateAddress address, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token);
+        StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token);
 
     /// <summary>Compares a part of an index with the states.</summary>
     /// <param name="after">Null for the first part.</param>

@@ -18,6 +18,12 @@ internal readonly record struct StateKind(string Service, string Provider, strin
 
     public string Prefix => $"{Root}{Service}/{Provider}/{Type}/{Name}/";
 
+    /// <summary>The row that names the states' class, if no grain class shows it.</summary>
+    public byte[] ClassKey => ProviderKeys.Encode($"{Prefix}class");
+
+    /// <summary>The row that says that the provider's states move out, so that changes must reach both sides.</summary>
+    public byte[] MirrorsKey => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/mirrors");
+
     /// <summary>A bucket's guard lies right before its states, so that one group almost always has both.</summary>
     public byte[] GuardKey(int bucket) => ProviderKeys.Encode($"{Root}{Service}/{Provider}/{Type}/{Name}/{bucket:x3}");
 

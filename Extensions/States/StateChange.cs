@@ -26,6 +26,9 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
 
     public bool UseReserve { get; init; }
 
+    /// <summary>Whether another provider has had this value, so that it may be the duplicate of another.</summary>
+    public bool IsImport { get; init; }
+
     /// <summary>Finds the facts of a stored value.</summary>
     public Func<ReadOnlyMemory<byte>, StateFacts>? FactsOf { get; init; }
 

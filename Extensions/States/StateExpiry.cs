@@ -3,7 +3,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>Removes the states whose deadlines have passed. Any number of silos may do so at once.</summary>
-internal sealed class StateExpiry(StateRows rows)
+/// <param name="tryMirror">Tells the other provider of a move out; false if another silo must do that.</param>
+internal sealed class StateExpiry(StateRows rows, Func<StateAddress, CancellationToken, Task<bool>> tryMirror)
 {
     private const int AtOnce = 64;
 
@@ -13,23 +14,42 @@ internal sealed class StateExpiry(StateRows rows)
     public ValueTask<bool> MayHaveDueAsync(DateTimeOffset now, CancellationToken token) => rows.Store
         .ScanAsync(DueAt(now), new ScanOptions(Consistency: Consistency.Stale, Limit: 1), token).AnyAsync(token);
 
-    public async Task SweepAsync(DateTimeOffset now, CancellationToken token)
+    public Task SweepAsync(DateTimeOffset now, CancellationToken token) => ForEachAsync(
+        rows.Store.ScanAsync(DueAt(now), default, token), queued => VisitAsync(queued, now, token), token);
+
+    /// <summary>Starts the time of the states that were written without their rule.</summary>
+    public Task GiveDeadlinesAsync(
+        string kind, Func<ReadOnlyMemory<byte>, TimeSpan?> timeToLive, bool keepsRows, CancellationToken token) =>
+        ForEachAsync(new StateBrowser(rows.Store).ScanAsync(kind, keysOnly: true, after: null, token), async found =>
+        {
+            TiesChange ties = await TiesChange.BeginAsync(rows.Store, found.Address, token);
+            if (await rows.ReadAsync(found.Address, token) is not { Value: { } value } state) return;
+            long stamp = RecordHead.StampOf(state.Head.Value.Span);
+            if (ties.Ties.Deadline?.Stamp == stamp || timeToLive(value) is not { } left) return;
+            DateTimeOffset at = StateDeadline.After(left);
+            ties.SetDeadline(new StateDeadline(at, at, stamp, keepsRows));
+            // If a write comes between, that one decides.
+            await ties.AddTo(rows.Store.Transaction().RequireVersion(found.Address.RowKey, state.Version.Number))
+                .CommitAsync(token);
+        }, token);
+
+    private static async Task ForEachAsync<T>(IAsyncEnumerable<T> items, Func<T, Task> visit, CancellationToken token)
     {
-        InvalidDataException? unreadable = null;
-        await Parallel.ForEachAsync(rows.Store.ScanAsync(DueAt(now), default, token),
-            new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = token }, async (queued, _) =>
+        Exception? first = null;
+        await Parallel.ForEachAsync(items,
+            new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = token }, async (item, _) =>
             {
                 try
                 {
-                    await VisitAsync(queued, now, token);
+                    await visit(item);
                 }
-                catch (InvalidDataException failure)
+                catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
                 {
-                    unreadable ??= failure;
+                    first ??= failure;
                 }
             });
-        // Thrown last, so that one bad row does not keep the other states alive.
-        if (unreadable is not null) throw unreadable;
+        // Thrown last, so that one bad state does not keep the others alive.
+        if (first is not null) throw new InvalidDataException(first.Message, first);
     }
 
     private KeyRange DueAt(DateTimeOffset now)
@@ -52,10 +72,16 @@ internal sealed class StateExpiry(StateRows rows)
                 : null;
         if (deadline?.At <= now)
         {
-            await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks),
-                new StateChange(null, Expiring) { KeepsRow = deadline.KeepsRow }, token);
+            // During a move out, the state stays in the queue until the other provider has lost it too.
+            bool mirrors = await rows.Store.GetAsync(address.Kind.MirrorsKey, default, token) is not null;
+            await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks), new StateChange(null, Expiring)
+            {
+                KeepsRow = deadline.KeepsRow || mirrors,
+                Require = mirrors ? change => change.Put(queued.Key, queued.Value) : null,
+            }, token);
             return;
         }
+        if (deadline is null && !await tryMirror(address, token)) return;
         bool isListed = ties.Ties.Deadline is { } old
             && queued.Key.Span.SequenceEqual(StateDeadline.QueueKey(address, old.QueuedAt));
         if (isListed) ties.SetDeadline(deadline is null ? null : deadline with { QueuedAt = deadline.At });

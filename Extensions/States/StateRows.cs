@@ -155,6 +155,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     {
         if (await store.GetAsync(entry, default, token) is not { } owner) return false;
         int start = index.Entries(service).Length;
+        if (change.IsImport && index.Stage != IndexStage.Ready) return true;
         bool hasHadIt = index.Stage != IndexStage.Ready && await ReadAsync(address, token) is { Value: { } stored }
             && change.FactsOf!(stored).Values[index.Shape]
                 .Any(value => entry.Span[start..].SequenceEqual(index.EntryOf(value, address)));
@@ -191,8 +192,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         StateDeadline? deadline = null;
         if (change is { Value: not null, Facts.TimeToLive: { } left })
         {
-            var at = DateTimeOffset.FromUnixTimeMilliseconds(
-                (DateTimeOffset.UtcNow + left).ToUnixTimeMilliseconds() + 1);
+            DateTimeOffset at = StateDeadline.After(left);
             deadline = new(at, ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at, change.Stamp,
                 change.KeepsRow);
         }

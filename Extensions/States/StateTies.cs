@@ -39,6 +39,13 @@ internal sealed record StateDeadline(DateTimeOffset At, DateTimeOffset QueuedAt,
 {
     public static string QueueOf(string service) => $"{ProviderKeys.Root}deadlines/{service}/";
 
+    /// <summary>While this row lives, nobody looks for states of the class that lack their deadlines.</summary>
+    public static byte[] GivenKey(string service, string stateClass) =>
+        ProviderKeys.Encode($"{QueueOf(service)}given/{ProviderKeys.Part(stateClass)}");
+
+    public static DateTimeOffset After(TimeSpan timeToLive) =>
+        DateTimeOffset.FromUnixTimeMilliseconds((DateTimeOffset.UtcNow + timeToLive).ToUnixTimeMilliseconds() + 1);
+
     public static byte[] QueueKey(StateAddress address, DateTimeOffset time) => ProviderKeys.Encode(
         $"{QueueOf(address.Kind.Service)}{time.ToUnixTimeMilliseconds():x12}/{address.Path[StateKind.Root.Length..]}");
 }

@@ -34,7 +34,7 @@ internal interface IStatesGrain : IGrainWithStringKey
     /// <returns>Whether the state had the ETag and was written, and its version now.</returns>
     [Alias("Put")]
     Task<(bool Applied, long Version)?> Put(
-        byte[] rowKey, byte[]? wholeId, [Immutable] byte[] value, string? etag, CancellationToken cancellationToken);
+        byte[] rowKey, byte[]? wholeId, [Immutable] byte[]? value, string? etag, CancellationToken cancellationToken);
 
     [Alias("Check")]
     Task<(int Rows, string[] Problems, byte[]? Next)?> Check(

@@ -41,7 +41,7 @@ public sealed record CopyReport
     /// <summary>The states that this run has looked at while it copied.</summary>
     public long Visited { get; init; }
 
-    /// <summary>The states that this run has written.</summary>
+    /// <summary>The states that this run has written or cleared.</summary>
     public long Copied { get; init; }
 
     /// <summary>The states that are the same on both sides.</summary>

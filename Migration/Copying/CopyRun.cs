@@ -5,7 +5,8 @@ namespace Orleans.Raft.Migration;
 
 /// <summary>One run over all states of a source: first it copies them, and then it compares them.</summary>
 internal sealed class CopyRun(
-    IKeyValueStore store, MoveStages stages, StatePairs pairs, string provider, CopyOptions options)
+    IKeyValueStore store, MoveStages stages, StatePairs pairs, string provider, CopyOptions options,
+    CopyReport? earlier = null)
 {
     private const int MostProblems = 100;
 
@@ -13,8 +14,11 @@ internal sealed class CopyRun(
     private const int MostFailuresInARow = 1000;
 
     private readonly Lock _lock = new();
-    private CopyReport _report = new();
+    private CopyReport _report = earlier ?? new();
     private int _failuresInARow;
+
+    /// <summary>Whether to pass over the states that have a row in the store.</summary>
+    public bool SkipsOwn { get; init; }
 
     public async Task<CopyReport> RunAsync(
         Func<string?, IAsyncEnumerable<StatePage>> list, string source, CancellationToken token)
@@ -83,6 +87,7 @@ internal sealed class CopyRun(
         PairOutcome outcome;
         try
         {
+            if (SkipsOwn && await pairs.HasRowAsync(new(grain, state.Name), token)) return;
             outcome = await state.CopyAsync(pairs, grain, stages.Direction, writes, token);
             // A grain's write reaches the other provider a moment after the store, so only a second difference counts.
             if (outcome == PairOutcome.Different && stages.Direction == MoveDirection.Out && !options.IsDryRun)
@@ -96,7 +101,7 @@ internal sealed class CopyRun(
             return;
         }
         Volatile.Write(ref _failuresInARow, 0);
-        if (outcome == PairOutcome.Missing && listed.HasContent && !writes)
+        if (outcome == PairOutcome.Missing && listed.HasContent && !writes && !SkipsOwn)
             Fail(listed, $"the provider does not find it for {grain}");
         else
             lock (_lock) _report = Count(_report, outcome, writes);

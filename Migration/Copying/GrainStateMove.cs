@@ -52,16 +52,22 @@ public sealed class GrainStateMove
     }
 
     /// <summary>
-    /// Copies the store's states into the other provider, and then compares. After an interruption, the next call goes
-    /// on where this one was, on any silo.
+    /// Makes the other provider's states equal to the store's, and then compares. After an interruption, the next call
+    /// goes on where this one was, on any silo.
     /// </summary>
+    /// <param name="target">
+    /// Lists the other provider's states. Those that the store no longer has are cleared there.
+    /// </param>
     /// <exception cref="InvalidOperationException">The move has not begun, or it goes the other way.</exception>
-    public Task<CopyReport> CopyOutAsync(CopyOptions? options = null, CancellationToken cancellationToken = default) =>
-        CopyAsync(new StoreSource(_services.GetStore(), _stages.States), MoveDirection.Out,
-            options ?? new CopyOptions(), cancellationToken);
+    public Task<CopyReport> CopyOutAsync(
+        StateSource target, CopyOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(target);
+        return CopyAsync(target, MoveDirection.Out, options ?? new CopyOptions(), cancellationToken);
+    }
 
     private async Task<CopyReport> CopyAsync(
-        StateSource source, MoveDirection direction, CopyOptions options, CancellationToken token)
+        StateSource other, MoveDirection direction, CopyOptions options, CancellationToken token)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Parallelism, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Parallelism, 10_000);
@@ -82,10 +88,19 @@ public sealed class GrainStateMove
         if (_services.GetKeyedService<IGrainStorage>(_name) is MovingGrainStorage storage)
         {
             KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
-            if (direction == MoveDirection.Out) known = Array.FindAll(known, state => state.Declared.Provider == _name);
-            report = await new CopyRun(_services.GetStore(), _stages, storage.Pairs, _name, options).RunAsync(
-                after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
-                source.GetType().Name, token);
+            await RunAsync(other, skipsOwn: direction == MoveDirection.Out);
+            if (direction == MoveDirection.Out)
+            {
+                known = Array.FindAll(known, state => state.Declared.Provider == _name);
+                await RunAsync(new StoreSource(_services.GetStore(), _stages.States), skipsOwn: false);
+            }
+
+            async Task RunAsync(StateSource source, bool skipsOwn) => report =
+                await new CopyRun(_services.GetStore(), _stages, storage.Pairs, _name, options, report)
+                {
+                    SkipsOwn = skipsOwn,
+                }.RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
+                    $"{direction}/{source.GetType().Name}", token);
         }
         if (_name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
             && _services.GetService<IReminderTable>() is MovingReminderTable reminders)

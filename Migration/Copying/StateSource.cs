@@ -15,6 +15,9 @@ public abstract class StateSource
     {
     }
 
+    /// <summary>A provider that has never held states of this service.</summary>
+    public static StateSource Empty { get; } = new GrainSource(AsyncEnumerable.Empty<GrainId>());
+
     /// <summary>The table <c>OrleansStorage</c> of Orleans' ADO.NET storage, on PostgreSQL 13 or later.</summary>
     public static StateSource PostgreSql(DbDataSource database) =>
         new PostgreSqlSource(database ?? throw new ArgumentNullException(nameof(database)));

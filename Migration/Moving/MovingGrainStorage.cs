@@ -8,7 +8,7 @@ namespace Orleans.Raft.Migration;
 
 /// <summary>Serves grains from the store or from another provider, as the stage of the move demands.</summary>
 internal sealed class MovingGrainStorage(IServiceProvider services, string name, IGrainStorage other)
-    : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>
+    : IGrainStorage, IMovingStorage, ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
 
@@ -58,6 +58,13 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
         ChangeAsync(new StateRecord(grainId, stateName), grainState,
             storage => storage.ClearStateAsync(stateName, grainId, grainState, cancellationToken), cancellationToken);
 
+    public ValueTask<bool> IsElsewhereAsync(CancellationToken token) => _stages.IsPreparedAsync(token);
+
+    public Task MirrorAsync<T>(StateRecord state, CancellationToken token) => _stages.Direction == MoveDirection.In
+        ? Task.CompletedTask
+        : MoveStages.AfterWriteAsync(async () =>
+            await _stages.MirrorsAsync(token) ? await Pairs.ExportAsync<T>(state, writes: true, token) : default);
+
     private async Task ChangeAsync<T>(
         StateRecord state, IGrainState<T> grainState, Func<IGrainStorage, Task> change, CancellationToken token)
     {
@@ -74,9 +81,7 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
         if (_fromOther.TryGetValue(grainState, out _)) await TakeOverAsync(state, grainState, token);
         else if (string.IsNullOrEmpty(grainState.ETag)) await ImportIfMissingAsync<T>(state, token);
         await change(Own);
-        if (_stages.Direction == MoveDirection.In) return;
-        await MoveStages.AfterWriteAsync(async () =>
-            await _stages.MirrorsAsync(token) ? await Pairs.ExportAsync<T>(state, writes: true, token) : default);
+        await MirrorAsync<T>(state, token);
     }
 
     private async Task ImportIfMissingAsync<T>(StateRecord state, CancellationToken token)

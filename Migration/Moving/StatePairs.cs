@@ -49,27 +49,30 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             RecordWrite write = await states.ChangeAsync<T>(state, version, import with
             {
                 Stamp = (ImportMark << 16) | (import.Stamp & 0xffff),
-                Require = stages.RequireMoving
+                Require = stages.RequireMoving,
+                IsImport = true,
             }, token);
             if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);
             if (write.Refusal is not null) return (PairOutcome.Newer, version, null);
         }
     }
 
-    /// <summary>Makes the other provider's state equal to the store's, if the store has a row for it.</summary>
+    /// <summary>Makes the other provider's state equal to the store's, unless it is still to move in.</summary>
     /// <param name="writes">If false, only compares.</param>
     public async Task<PairOutcome> ExportAsync<T>(StateRecord state, bool writes, CancellationToken token)
     {
+        bool hasAll = await stages.HaveArrivedAsync(token);
         for (int attempt = 1; ; attempt++)
         {
             // In this order, the other provider's ETag refuses an export that a newer one has overtaken.
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
-            if (await states.ReadAsync(state, token) is not { } own) return PairOutcome.Missing;
+            StoredRecord? own = await states.ReadAsync(state, token);
+            if (own is null && !hasAll) return PairOutcome.Missing;
             if (AreEqual(state, own, theirs)) return theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing;
             if (!writes) return PairOutcome.Different;
             try
             {
-                if (own.Value is { } bytes)
+                if (own?.Value is { } bytes)
                 {
                     theirs.State = state.Deserialize<T>(bytes, states.Options)!;
                     await other.WriteStateAsync(state.Name, state.Grain, theirs, token);
@@ -78,7 +81,8 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
                 {
                     await other.ClearStateAsync(state.Name, state.Grain, theirs, token);
                 }
-                return PairOutcome.Copied;
+                // A newer export writes nothing if its state equals the one that this export has just replaced.
+                if ((await states.ReadAsync(state, token))?.Version == own?.Version) return PairOutcome.Copied;
             }
             catch (InconsistentStateException) when (attempt < MostAttempts)
             {

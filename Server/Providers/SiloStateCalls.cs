@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -31,37 +32,32 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         };
 
     public async Task<RecordWrite?> PutAsync(
-        StateAddress address, ReadOnlyMemory<byte> value, RecordVersion expected, CancellationToken token)
+        StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token)
     {
-        if (states.RulesOf(address.Kind) is not { } rules || states.OptionsOf(address.Kind) is not { } options)
-            return null;
-        if (value.Length > options.MaxStateBytes)
-            throw new KeyValueArgumentException("ValueTooLarge",
-                $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
-        StateFacts facts;
-        try
+        if (await states.FindRulesAsync(address.Kind, token) is not { } rules) return null;
+        OrleansRaftGrainStorageOptions options = states.OptionsOf(address.Kind)!;
+        IMovingStorage? move = states.MoveOf(address.Kind);
+        if (move is not null && await move.IsElsewhereAsync(token))
+            throw new AdministrationRefusedException("The other provider has this state until its move has begun.");
+        var change = new StateChange(value, value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None)
         {
-            facts = rules.FactsOf(value, options);
-        }
-        catch (Exception failure)
-        {
-            throw new KeyValueArgumentException("BadArgument",
-                $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
-        }
+            // The empty row keeps the state from coming back from another provider while it moves in.
+            KeepsRow = value is null || !options.DeleteStateOnClear,
+            FactsOf = stored => rules.FactsOf(stored, options),
+        };
         await states.Rows.Layout.RequireMovedAsync(token);
-        await states.RegisterAsync(rules, address.Kind, token);
+        if (value is not null) await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
+        RecordWrite write;
         try
         {
-            return await states.Rows.ChangeAsync(address, expected, new StateChange(value, facts)
-            {
-                KeepsRow = !options.DeleteStateOnClear,
-                FactsOf = stored => rules.FactsOf(stored, options),
-            }, token);
+            write = await states.Rows.ChangeAsync(address, expected, change, token);
         }
         catch (InvalidOperationException refused)
         {
             throw new AdministrationRefusedException(refused.Message);
         }
+        if (write.Applied && move is not null) await MirrorAsync(address, token);
+        return write;
     }
 
     public async Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token) =>
@@ -69,4 +65,34 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         && states.KeeperOf(stored) is { } keeper
             ? await keeper.CheckAsync(after, token)
             : null;
+
+    private static StateFacts FactsOf(ReadOnlyMemory<byte> value, StateRules rules, OrleansRaftStateOptions options)
+    {
+        if (value.Length > options.MaxStateBytes)
+            throw new KeyValueArgumentException("ValueTooLarge", $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
+        try
+        {
+            return rules.FactsOf(value, options);
+        }
+        catch (Exception failure)
+        {
+            throw new KeyValueArgumentException("BadArgument",
+                $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
+        }
+    }
+
+    private async Task MirrorAsync(StateAddress address, CancellationToken token)
+    {
+        const string OnlyHere = "The change has reached the store, but not the provider that its states move to.";
+        bool isMirrored;
+        try
+        {
+            isMirrored = await states.TryMirrorAsync(address, token);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            throw new OutcomeUnknownException($"{OnlyHere} Repeat it. {failure.Message}");
+        }
+        if (!isMirrored) throw new OutcomeUnknownException($"{OnlyHere} The store lacks the grain's whole id.");
+    }
 }

@@ -28,10 +28,11 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
         other => other.TryDeleteTransactional<T>(grain, name, provider, cancellationToken));
 
     public Task<(bool Applied, long Version)?> Put(
-        byte[] rowKey, byte[]? wholeId, byte[] value, string? etag, CancellationToken cancellationToken) =>
+        byte[] rowKey, byte[]? wholeId, byte[]? value, string? etag, CancellationToken cancellationToken) =>
         AskAsync<(bool, long)?>(
             async calls => StateAddress.Parse(rowKey) is { OldHash: null } address && await calls.PutAsync(
-                address with { WholeId = wholeId }, value, RecordVersion.Parse(etag), cancellationToken) is { } write
+                address with { WholeId = wholeId }, value is null ? default(ReadOnlyMemory<byte>?) : value,
+                RecordVersion.Parse(etag), cancellationToken) is { } write
                 ? (write.Applied, write.Version.Number)
                 : null,
             other => other.Put(rowKey, wholeId, value, etag, cancellationToken));

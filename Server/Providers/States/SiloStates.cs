@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
@@ -16,7 +16,6 @@ internal sealed class SiloStates(
 
     private readonly string _service = ProviderKeys.Part(services.GetCluster().ServiceId);
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
-    private readonly ConcurrentDictionary<(Type, StateKind?), Lazy<Task>> _registered = [];
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
         new StateRows(services.GetStore(), _service, IsUpgradedAsync)
@@ -26,17 +25,19 @@ internal sealed class SiloStates(
 
     public IEnumerable<StateRules> AllRules => _rules.Values;
 
-    private (StateKind Kind, Type Class)[] Declared => field ??= [.. DeclaredState.FindAll(services)
-        .Select(state => (Kind: KindOf(state.Provider, state.GrainType, state.Name), state.StateClass))
-        .Where(state => OptionsOf(state.Kind) is not null)];
+    public StateClasses Classes => field ??= new(this, services);
 
-    public StateRules<T>? RulesOf<T>() => (StateRules<T>?)_rules.GetValueOrDefault(typeof(T));
+    public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () => new IndexRegistrar(this));
 
-    /// <summary>Null if no grain class here shows such a state.</summary>
-    public StateRules? RulesOf(StateKind kind) => ClassOf(kind) is not { } type
-        ? null
-        : _rules.GetValueOrDefault(type)
-            ?? (StateRules)Activator.CreateInstance(typeof(StateRules<>).MakeGenericType(type))!;
+    public StateRules<T>? RulesOf<T>() => (StateRules<T>?)RulesOf(typeof(T));
+
+    public StateRules? RulesOf(Type stateClass) => _rules.GetValueOrDefault(stateClass);
+
+    /// <summary>Null if this silo does not know the class of such states.</summary>
+    public async ValueTask<StateRules?> FindRulesAsync(StateKind kind, CancellationToken token) =>
+        await Classes.FindAsync(kind, token) is { } type
+            ? RulesOf(type) ?? (StateRules)Activator.CreateInstance(typeof(StateRules<>).MakeGenericType(type))!
+            : null;
 
     public StateKind KindOf(string provider, GrainType type, string name) =>
         new(_service, ProviderKeys.Part(provider), ProviderKeys.Part(type.AsSpan()), ProviderKeys.Part(name));
@@ -51,6 +52,26 @@ internal sealed class SiloStates(
             ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
             : null;
 
+    /// <summary>Null unless this silo takes part in a move of the kind's storage.</summary>
+    public IMovingStorage? MoveOf(StateKind kind) =>
+        services.GetKeyedService<GrainStorageName>(kind.Provider) is { } storage
+            ? services.GetKeyedService<IGrainStorage>(storage.Name) as IMovingStorage
+            : null;
+
+    /// <summary>Gives the other provider of a move out a change that no grain has made.</summary>
+    /// <returns>False if a move needs that, and this silo cannot do it.</returns>
+    public async Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token)
+    {
+        if (await Rows.Store.GetAsync(address.Kind.MirrorsKey, default, token) is null) return true;
+        // A silo that has the storage without the move shows that the move was given up.
+        if (MoveOf(address.Kind) is not { } move) return OptionsOf(address.Kind) is not null;
+        if (await FindRulesAsync(address.Kind, token) is not { } rules
+            || await new StateBrowser(Rows.Store).FindIdAsync(address, token) is not ({ } type, { } key)
+            || ProviderKeys.TextOf(address.Kind.Name) is not { } name) return false;
+        await rules.MirrorAsync(move, new StateRecord(new(new GrainType(type), new IdSpan(key)), name), token);
+        return true;
+    }
+
     /// <summary>Null if this silo does not have the index.</summary>
     public IndexKeeper? KeeperOf(StoredIndex index) =>
         _rules.Values.FirstOrDefault(rules => rules.Shapes.Contains(index.Shape)) is { } rules
@@ -59,63 +80,15 @@ internal sealed class SiloStates(
                 (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])
             : null;
 
-    /// <summary>Whether no states are still to come from another provider.</summary>
-    public async ValueTask<bool> HasAllAsync(CancellationToken token)
+    /// <summary>Whether all states have their new keys, and none is still to come from another provider.</summary>
+    public async ValueTask<bool> HasAllAsync(CancellationToken token) =>
+        Rows.Layout.Known == LayoutStage.Moved && await HaveArrivedAsync(token);
+
+    public async ValueTask<bool> HaveArrivedAsync(CancellationToken token)
     {
         foreach (IArrivingStates source in arriving)
             if (!await source.HaveArrivedAsync(token)) return false;
         return true;
-    }
-
-    /// <summary>
-    /// Puts a class's indexes into the catalog, and builds the first page of each, which is all in a new store. A silo
-    /// does that once, so that a dropped index stays away. Until all states are in the store, and have
-    /// their new keys, it does nothing.
-    /// </summary>
-    /// <param name="kind">Is covered, beside those that the grain classes show.</param>
-    public async ValueTask RegisterAsync(StateRules rules, StateKind? kind, CancellationToken token)
-    {
-        if (!rules.Shapes.Any() || !await HasAllAsync(token)
-            || await Rows.Layout.AdvanceAsync(token) != LayoutStage.Moved) return;
-        (Type, StateKind?) key =
-            (rules.Class, Array.Exists(Declared, state => state == (kind, rules.Class)) ? null : kind);
-        Lazy<Task> work = _registered.GetOrAdd(key, _ => new(() => Task.Run(() => AddIndexesAsync(rules, kind))));
-        try
-        {
-            await work.Value.WaitAsync(token);
-        }
-        catch (KeyValueException failure)
-        {
-            _registered.TryRemove(KeyValuePair.Create(key, work));
-            // The caller's own write has not been sent.
-            if (failure is OutcomeUnknownException) throw new UnavailableException(failure.Message);
-            throw;
-        }
-    }
-
-    private Type? ClassOf(StateKind kind)
-    {
-        if (Array.Find(Declared, state => state.Kind == kind).Class is { } declared) return declared;
-        return OptionsOf(kind) is not null && ProviderKeys.BytesOf(kind.Type) is [_, ..] type
-            ? DeclaredState.FindOf(new GrainType(type), services)
-                .FirstOrDefault(state => KindOf(state.Provider, state.GrainType, state.Name) == kind)?.StateClass
-            : null;
-    }
-
-    private async Task AddIndexesAsync(StateRules rules, StateKind? kind)
-    {
-        // Only the store knows the type arguments of generic grains.
-        List<StateKind> stored = await new StateBrowser(Rows.Store).KindsAsync(new(_service), default).ToListAsync();
-        string[] kinds = [.. Declared.Select(state => state.Kind).Concat(stored)
-            .Where(known => ClassOf(known) == rules.Class)
-            .Concat(kind is { } one ? [one] : []).Select(covered => covered.Prefix).Distinct()];
-        await Rows.Catalog.ChangeAsync(
-            catalog => rules.Shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
-        foreach (IndexShape shape in rules.Shapes)
-        {
-            if ((await Rows.Catalog.KeepUpAsync(default)).Find(shape) is { Stage: IndexStage.Building, After: "" } index
-                && KeeperOf(index) is { } keeper) await keeper.BuildPageAsync(default);
-        }
     }
 
     private async Task<bool> IsUpgradedAsync()

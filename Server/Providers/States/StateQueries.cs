@@ -31,12 +31,12 @@ internal sealed class StateQueries(SiloStates states)
         if (states.RulesOf<T>() is not { } rules
             || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not ({ } shape, var valueOf))
             return null;
-        if (!await states.HasAllAsync(token))
+        if (!await states.HaveArrivedAsync(token))
             throw new UnavailableException(
                 $"The index '{shape.Name}' is built once the states have finished moving in.");
         if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
-        await states.RegisterAsync(rules, kind: null, token);
+        await states.Indexes.RegisterAsync(rules, token);
         for (StoredIndex? index = Rows.Catalog.Known.Find(shape); ;)
         {
             if (index is not { Stage: IndexStage.Ready })

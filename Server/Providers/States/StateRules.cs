@@ -11,8 +11,12 @@ internal abstract class StateRules
 
     public abstract IEnumerable<IndexShape> Shapes { get; }
 
+    public abstract bool MayExpire { get; }
+
     /// <summary>Reads a stored state with its class.</summary>
     public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
+
+    public abstract Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token);
 }
 
 internal sealed class StateRules<T> : StateRules
@@ -28,17 +32,22 @@ internal sealed class StateRules<T> : StateRules
 
     public override IEnumerable<IndexShape> Shapes => Indexes.Select(index => index.Shape);
 
+    public override bool MayExpire => TimeToLive is not null;
+
     public StateFacts FactsOf(T? state)
     {
         TimeSpan? left = state is null ? null : TimeToLive?.Invoke(state);
         return new StateFacts(Indexes.ToDictionary(
             index => index.Shape, index => state is null ? [] : IndexValues.EncodeAll(index.Value(state))))
         {
-            MayExpire = TimeToLive is not null,
+            MayExpire = MayExpire,
             TimeToLive = left > LongestLife ? LongestLife : left < TimeSpan.Zero ? TimeSpan.Zero : left,
         };
     }
 
     public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
         FactsOf(options.GrainStorageSerializer.Deserialize<T>(new BinaryData(stored)));
+
+    public override Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token) =>
+        move.MirrorAsync<T>(state, token);
 }

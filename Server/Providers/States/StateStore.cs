@@ -22,8 +22,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         StateRecord state, RecordVersion expected, StateChange change, CancellationToken token)
     {
         StateAddress address = states.AddressOf(provider, state);
-        if (change.Value is not null && states.RulesOf<T>() is { } rules)
-            await states.RegisterAsync(rules, address.Kind, token);
+        if (change.Value is not null) await states.Indexes.PrepareWriteAsync(typeof(T), address.Kind, token);
         try
         {
             return await states.Rows.ChangeAsync(address, expected, change, token);

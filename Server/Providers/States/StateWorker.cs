@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -19,6 +20,9 @@ internal sealed partial class StateWorker(
     /// <summary>After the move, only an import brings old keys, so they are looked for this seldom.</summary>
     private const int TurnsPerLateMove = 60;
 
+    /// <summary>A silo without the rule, as in a rolling deployment, writes states without deadlines.</summary>
+    private static readonly TimeSpan DeadlinesPeriod = TimeSpan.FromDays(1);
+
     private StateRows Rows => states.Rows;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -27,6 +31,7 @@ internal sealed partial class StateWorker(
             stoppingToken, lifetime.ApplicationStopping);
         await Task.WhenAll(RepeatAsync("move states to their new keys", MoveAsync, running.Token),
             RepeatAsync("build indexes", BuildAsync, running.Token),
+            RepeatAsync("give old states their deadlines", GiveDeadlinesAsync, running.Token),
             RepeatAsync("remove expired states", ExpireAsync, running.Token));
     }
 
@@ -76,11 +81,11 @@ internal sealed partial class StateWorker(
     private async Task BuildAsync(int turn, CancellationToken token)
     {
         if (Rows.Layout.Known != LayoutStage.Moved) return;
-        foreach (StateRules rules in states.AllRules) await states.RegisterAsync(rules, kind: null, token);
+        foreach (StateRules rules in states.AllRules) await states.Indexes.RegisterAsync(rules, token);
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token, Consistency.Stale);
         if (catalog.NeedsUpkeep) await AloneAsync("catalog", () => Rows.Catalog.KeepUpAsync(token), token);
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
-            if (states.KeeperOf(due) is not null)
+            if (states.KeeperOf(due) is not null && await states.HasAllAsync(token))
                 await AloneAsync($"index {due.Id}", () => BuildAsync(due.Id, token), token);
     }
 
@@ -98,9 +103,30 @@ internal sealed partial class StateWorker(
 
     private async Task ExpireAsync(int turn, CancellationToken token)
     {
-        var expiry = new StateExpiry(Rows);
+        var expiry = new StateExpiry(Rows, states.TryMirrorAsync);
         if (Rows.Layout.Known == LayoutStage.Moved && await expiry.MayHaveDueAsync(DateTimeOffset.UtcNow, token))
             await AloneAsync("expiry", () => expiry.SweepAsync(DateTimeOffset.UtcNow, token), token);
+    }
+
+    private async Task GiveDeadlinesAsync(int turn, CancellationToken token)
+    {
+        foreach (StateRules rules in states.AllRules.Where(rules => rules.MayExpire))
+        {
+            byte[] done = StateDeadline.GivenKey(Rows.Service, $"{rules.Class}");
+            if (await Rows.Store.GetAsync(done, new ReadOptions(Consistency: Consistency.Stale), token) is not null
+                || !await states.HasAllAsync(token)) continue;
+            await AloneAsync("deadlines", async () =>
+            {
+                var expiry = new StateExpiry(Rows, states.TryMirrorAsync);
+                foreach (string prefix in await states.Classes.KindsOfAsync(rules.Class, token))
+                {
+                    OrleansRaftGrainStorageOptions options = states.OptionsOf(StateKind.Parse(prefix))!;
+                    await expiry.GiveDeadlinesAsync(prefix, value => rules.FactsOf(value, options).TimeToLive,
+                        keepsRows: !options.DeleteStateOnClear, token);
+                }
+                await Rows.Store.Transaction().Put(done, "1"u8.ToArray(), DeadlinesPeriod).CommitAsync(token);
+            }, token);
+        }
     }
 
     private async Task AloneAsync(string job, Func<Task> work, CancellationToken token)

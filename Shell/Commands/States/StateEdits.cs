@@ -102,19 +102,22 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         VersionedValue? row = await context.Store.ReadAsync(address.RowKey, default, token);
         var expected = new RecordVersion(
             arguments.IfVersion ?? row?.Version ?? 0, row is not null && RecordHead.HasChunks(row.Value.Span));
-        RecordWrite? write = value is { } bytes && context.States is { } silos
-            ? await silos.PutAsync(address, bytes, expected, token)
-            : null;
+        RecordWrite? write = context.States is { } silos ? await silos.PutAsync(address, value, expected, token) : null;
         try
         {
             // The empty row keeps the state from coming back from another provider while it moves in.
-            write ??= await rows.ChangeAsync(
-                address, expected, new StateChange(value, StateFacts.None) { KeepsRow = true }, token);
+            write ??= await rows.ChangeAsync(address, expected, new StateChange(value, StateFacts.None)
+            {
+                KeepsRow = true,
+                Require = change => change.RequireAbsent(address.Kind.MirrorsKey),
+            }, token);
         }
         catch (InvalidOperationException)
         {
             throw new ShellException("Refused", "the state has a unique index, and no running silo knows its class");
         }
+        if (write.Value.Refusal is not null)
+            throw new ShellException("Refused", "the state is moving out, and no running silo knows its class");
         if (write.Value.Applied) context.Output.Ok();
         else context.Output.Mismatch($"version={write.Value.Version.Number}");
     }

@@ -65,6 +65,53 @@ public sealed class MoveTests
             number => WriteAsync(Grains.GetGrain<IIntegerNote>(number), $"{Guid.NewGuid()}")));
     }
 
+    [RedisFact]
+    public async Task Values_are_unique_during_a_move_in_and_older_duplicates_are_reported()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        _deployment = other.AddTo;
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        Assert.Equal("OK", await User("cold").Write(new() { Email = "same" }));
+        await DeployAsync(other.AddTo,
+            silo => silo.MoveIntoOrleansRaft().AddStateIndex<User>("email", user => user.Email, unique: true));
+        Assert.Equal("OK", await User("first").Write(new() { Email = "same" }));
+        Assert.Equal("email", await User("second").Write(new() { Email = "same" }));
+        Assert.Equal("same", (await User("cold").Read())!.Email);
+
+        await Move.CopyInAsync(other.Source);
+        await Move.FinishAsync();
+        await Wait.UntilAsync(async () => (await RunAsync("state indexes")).Contains("user/cold has the same value"));
+    }
+
+    [RedisFact]
+    public async Task Expiry_and_changes_by_hand_reach_the_other_provider_during_a_move_out()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        string[] keys = ["expired", "edited", "deleted"];
+        foreach (string key in keys) await User(key).Write(new() { Age = 1 });
+        await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft().AddStateExpiry<User>(user => user.Life));
+        Assert.Equal(3, (await Move.CopyOutAsync(StateSource.Empty)).Copied);
+
+        Assert.Equal("OK", await RunAsync("state put user edited {\"Age\":2}"));
+        Assert.Equal("OK", await RunAsync("state del user deleted"));
+        await User("expired").Write(new() { Life = TimeSpan.Zero });
+        await Wait.UntilAsync(async () => await User("expired").Read() is null
+            && (await Move.CopyOutAsync(other.Source, new() { IsDryRun = true })).IsComplete);
+        await DeployAsync(other.AddTo);
+        Assert.Equal([null, 2, null], await Task.WhenAll(keys.Select(async key => (await User(key).Read())?.Age)));
+    }
+
+    private IUserGrain User(string key) => Grains.GetGrain<IUserGrain>(key);
+
+    private async Task<string> RunAsync(string line)
+    {
+        // The client of a cluster whose only silo has restarted still knows the old one.
+        await _cluster.StopClusterClientAsync();
+        await _cluster.InitializeClientAsync();
+        return await SharedCluster.RunAsync(_cluster.Client.ServiceProvider, line);
+    }
+
     private async Task MoveInAndOutAsync(IOtherProviders other, int unclearKeys)
     {
         _deployment = other.AddTo;
@@ -94,20 +141,18 @@ public sealed class MoveTests
         CopyReport first = await Move.CopyInAsync(other.Source);
         Assert.Equal((notes.Length - unclearKeys, 2, unclearKeys, 3), Counts(first, first.Newer));
         Assert.Equal((unclearKeys == 0, unclearKeys), (first.IsComplete, first.Problems.Count));
-        CopyReport second = await Move.CopyInAsync(other.Source, new()
-        {
-            Choose = state => state.Candidates.Select(id => $"{id.Key}" == "7" ? GrainId.Create(id.Type, "007") : id),
-        });
+        CopyReport second = await Move.CopyInAsync(other.Source, new() { Choose = Choose });
         Assert.Equal((unclearKeys, notes.Length, 0, 3), Counts(second, second.Equal));
         await Move.FinishAsync();
 
         await DeployAsync();
         await CheckAsync("ab", "kept later");
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(-1), null);
 
         await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
         await WriteAsync(Grains.GetGrain<IStringNote>("only \u00e9/here"), "new");
-        CopyReport back = await Move.CopyOutAsync();
-        Assert.True(back is { IsComplete: true, Copied: 3, Reminders: 2 }, $"{back}");
+        CopyReport back = await Move.CopyOutAsync(other.Source, new() { Choose = Choose });
+        Assert.True(back is { IsComplete: true, Copied: 4, Reminders: 2 }, $"{back}");
         await WriteAsync(Grains.GetGrain<IIntegerNote>(3), "after the copy");
         await ForgetAsync("later");
         await RemindAsync("new");
@@ -115,6 +160,9 @@ public sealed class MoveTests
         await DeployAsync(other.AddTo);
         await CheckAsync("abb", "kept new");
     }
+
+    private static IEnumerable<GrainId> Choose(UnclearState state) =>
+        state.Candidates.Select(id => $"{id.Key}" == "7" ? GrainId.Create(id.Type, "007") : id);
 
     private static (long, long, long, long) Counts(CopyReport report, long chosen) =>
         (report.Copied, chosen, report.Failed, report.Reminders);

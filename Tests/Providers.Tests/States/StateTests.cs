@@ -124,12 +124,13 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Null(await Grain("goes").Read());
         await WriteAsync("goes", new() { Email = _name });
 
-        var expiry = new StateExpiry(fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>().Rows);
+        SiloStates states = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>();
+        var expiry = new StateExpiry(states.Rows, states.TryMirrorAsync);
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddHours(2), default);
         Assert.Equal("stays", await KeysAsync(Index("team").FindAllAsync(_name)));
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddDays(2), default);
         Assert.Equal((null, _name), (await Grain("stays").Read(), (await Grain("goes").Read())!.Email));
-        Assert.Equal(0, await Store.CountAsync(KeyRange.Prefix("~orleans/deadlines/")));
+        Assert.Equal(0, await Store.CountAsync(KeyRange.Prefix($"{StateDeadline.QueueOf(states.Rows.Service)}0")));
     }
 
     [Fact]

@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Makes the catalog's indexes cover all kinds of states with their class.</summary>
+/// <remarks>
+/// A writer first notes its kind's class, and then looks for indexes. A silo first adds its index, and then looks for
+/// kinds. So at least one of the two sees the other.
+/// </remarks>
+internal sealed class IndexRegistrar(SiloStates states)
+{
+    /// <summary>An application can make up a name for each state.</summary>
+    private const int MostKinds = 10_000;
+
+    private readonly ConcurrentDictionary<(Type, LayoutStage), Lazy<Task>> _classes = [];
+    private readonly ConcurrentDictionary<(Type, StateKind), Lazy<Task>> _kinds = [];
+
+    private StateRows Rows => states.Rows;
+
+    /// <summary>
+    /// Puts a class's indexes into the catalog, and builds the first page of each, which is all in a new store. A silo
+    /// does that once, so that a dropped index stays away. While silos of 0.2.0 may write, it does nothing.
+    /// </summary>
+    public async ValueTask RegisterAsync(StateRules rules, CancellationToken token)
+    {
+        if (!rules.Shapes.Any()) return;
+        LayoutStage stage = await Rows.Layout.AdvanceAsync(token);
+        // Only after the move do the keys show all kinds.
+        if (stage != LayoutStage.Old) await OnceAsync(_classes, (rules.Class, stage), AddIndexesAsync, token);
+    }
+
+    /// <summary>Must come before each write of a state.</summary>
+    /// <exception cref="UpgradeNeededException">The class has a unique index, which cannot be kept yet.</exception>
+    public async ValueTask PrepareWriteAsync(Type stateClass, StateKind kind, CancellationToken token)
+    {
+        if (states.RulesOf(stateClass) is { } rules)
+        {
+            if (Rows.Layout.Known == LayoutStage.Old && rules.Shapes.FirstOrDefault(one => one.IsUnique) is { } unique
+                && await Rows.Layout.AdvanceAsync(token) == LayoutStage.Old)
+            {
+                throw new UpgradeNeededException($"The unique index '{unique.Name}' needs all silos to run version "
+                    + "0.3.0 or later, without KeepFormats. Nothing was written.");
+            }
+            await RegisterAsync(rules, token);
+        }
+        if (_kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully) return;
+        if (_kinds.Count > MostKinds) _kinds.Clear();
+        await OnceAsync(_kinds, (stateClass, kind), AddKindAsync, token);
+    }
+
+    private static async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
+        Func<Type, T, Task> start, CancellationToken token)
+    {
+        Lazy<Task> work = started.GetOrAdd(
+            key, static (key, start) => new(() => Task.Run(() => start(key.Item1, key.Item2))), start);
+        try
+        {
+            await work.Value.WaitAsync(token);
+        }
+        catch (KeyValueException failure)
+        {
+            started.TryRemove(KeyValuePair.Create(key, work));
+            // The caller's own write has not been sent.
+            if (failure is OutcomeUnknownException) throw new UnavailableException(failure.Message);
+            throw;
+        }
+    }
+
+    private async Task AddKindAsync(Type stateClass, StateKind kind)
+    {
+        await states.Classes.NoteAsync(kind, stateClass, default);
+        IndexShape[] ShapesIn(IndexCatalog catalog) =>
+            [.. catalog.Indexes.Select(index => index.Shape).Where(shape => shape.Class == $"{stateClass}")];
+        await BuildFirstPagesAsync(ShapesIn(await Rows.Catalog.ChangeAsync(
+            catalog => ShapesIn(catalog).Aggregate(catalog, (all, shape) => all.Add(shape, [kind.Prefix])), default)));
+    }
+
+    private async Task AddIndexesAsync(Type stateClass, LayoutStage stage)
+    {
+        IndexShape[] shapes = [.. states.RulesOf(stateClass)!.Shapes];
+        // The first round keeps the index from being empty and ready. The second finds kinds that came meanwhile.
+        for (int round = 0; round < 2; round++)
+        {
+            string[] kinds = await states.Classes.KindsOfAsync(stateClass, default);
+            await Rows.Catalog.ChangeAsync(
+                catalog => shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
+        }
+        await BuildFirstPagesAsync(shapes);
+    }
+
+    private async Task BuildFirstPagesAsync(IndexShape[] shapes)
+    {
+        foreach (IndexShape shape in shapes)
+        {
+            if ((await Rows.Catalog.KeepUpAsync(default)).Find(shape) is { Stage: IndexStage.Building, After: "" } index
+                && await states.HasAllAsync(default) && states.KeeperOf(index) is { } keeper)
+                await keeper.BuildPageAsync(default);
+        }
+    }
+}

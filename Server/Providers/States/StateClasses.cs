@@ -1,0 +1,72 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Finds the class of a kind of states, which its keys do not show.</summary>
+internal sealed class StateClasses(SiloStates states, IServiceProvider services)
+{
+    private (StateKind Kind, Type Class)[] Declared => field ??= [.. DeclaredState.FindAll(services)
+        .Select(state => (Kind: states.KindOf(state.Provider, state.GrainType, state.Name), state.StateClass))
+        .Where(state => states.OptionsOf(state.Kind) is not null)];
+
+    private IKeyValueStore Store => states.Rows.Store;
+
+    /// <summary>Null if this silo does not know it.</summary>
+    public async ValueTask<Type?> FindAsync(StateKind kind, CancellationToken token)
+    {
+        if (states.OptionsOf(kind) is not { } options) return null;
+        if (FindDeclared(kind) is { } declared) return declared;
+        string? noted = await ReadNoteAsync(kind, token);
+        if (states.AllRules.FirstOrDefault(rules => $"{rules.Class}" == noted) is { } known) return known.Class;
+        // Version 0.2.0 has left no note, but Orleans' JSON names the class.
+        await foreach ((StateAddress address, _) in
+            new StateBrowser(Store).ScanAsync(kind.Prefix, keysOnly: true, after: null, token))
+        {
+            try
+            {
+                if (await states.Rows.ReadAsync(address, token) is not { Value: { } value }) continue;
+                Type? named = options.GrainStorageSerializer.Deserialize<object>(new BinaryData(value))?.GetType();
+                return noted is null || noted == $"{named}" ? named : null;
+            }
+            catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
+            {
+                // This format can only be read by a caller that knows the class.
+                return null;
+            }
+        }
+        return null;
+    }
+
+    /// <summary>Lists the prefixes of all kinds with this class, whether they have states or not.</summary>
+    public async Task<string[]> KindsOfAsync(Type stateClass, CancellationToken token)
+    {
+        // Only the store knows the type arguments of generic grains, and the states that grains make themselves.
+        List<StateKind> kinds = [.. Declared.Where(state => state.Class == stateClass).Select(state => state.Kind)];
+        await foreach (StateKind kind in new StateBrowser(Store).KindsAsync(new(states.Rows.Service), token))
+            if (!kinds.Contains(kind) && await FindAsync(kind, token) == stateClass) kinds.Add(kind);
+        return [.. kinds.Select(kind => kind.Prefix).Distinct()];
+    }
+
+    /// <summary>Stores the class of a kind that no grain class shows, so that a later index finds its states.</summary>
+    public async Task NoteAsync(StateKind kind, Type stateClass, CancellationToken token)
+    {
+        string name = $"{stateClass}";
+        if (FindDeclared(kind) != stateClass && await ReadNoteAsync(kind, token) != name)
+            await Store.PutAsync(kind.ClassKey, RowFormat.Write(writer => writer.Write(name)), default, token);
+    }
+
+    private async Task<string?> ReadNoteAsync(StateKind kind, CancellationToken token) =>
+        await Store.GetAsync(kind.ClassKey, default, token) is { } row
+            ? RowFormat.Read(kind.ClassKey, row, reader => reader.ReadString())
+            : null;
+
+    private Type? FindDeclared(StateKind kind)
+    {
+        if (Array.Find(Declared, state => state.Kind == kind).Class is { } declared) return declared;
+        return ProviderKeys.BytesOf(kind.Type) is [_, ..] type
+            ? DeclaredState.FindOf(new GrainType(type), services).FirstOrDefault(
+                state => states.KindOf(state.Provider, state.GrainType, state.Name) == kind)?.StateClass
+            : null;
+    }
+}
