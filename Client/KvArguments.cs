@@ -2,6 +2,7 @@ using System.CommandLine;
 using Npgsql;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Seeds;
+using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Client;
 
@@ -47,7 +48,8 @@ internal sealed class KvArguments
         _command.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: ['-', ..] unknown }, ..])
-                result.AddError($"There is no option {unknown.Split('=', ':')[0]}.");
+                result.AddError(
+                    $"There is no option {unknown.Split('=', ':')[0]}. A command's own options come after its name.");
         });
         Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos. Options come before the "
             + "command.")
@@ -55,6 +57,7 @@ internal sealed class KvArguments
             _gateways, _database, _clusterId, _connectWithin, _noColor, _verbose, _command,
         };
         foreach (Option option in _security.Options) Root.Options.Add(option);
+        ProgramHelp.Extend(Root, HelpCommand.Overview, "kv [options] [<command>...]");
     }
 
     public RootCommand Root { get; }

@@ -38,6 +38,7 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     }
 });
 
+ProgramHelp.Extend(arguments.Root, HelpCommand.Overview);
 return await StrictCommandLine.RunAsync(arguments.Root, args);
 
 static async Task WarnOfNodesAsync(EmbeddedCluster cluster, CancellationToken cancellation)

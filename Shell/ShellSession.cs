@@ -39,7 +39,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         ArgumentNullException.ThrowIfNull(input);
         ArgumentNullException.ThrowIfNull(output);
         var lines = new LineReader(input, _options.LineMaxBytes);
-        CommandRunner runner = CreateRunner(new PlainOutput(output), lines.TakeRest);
+        var runner = new CommandRunner(CreateContext(new PlainOutput(output), lines.TakeRest));
         try
         {
             while (!runner.ExitRequested && !cancellationToken.IsCancellationRequested)
@@ -67,9 +67,11 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
     public async Task<int> RunInteractiveAsync(CancellationToken cancellationToken = default)
     {
         await using Stream raw = Console.OpenStandardOutput();
-        ILineSource lines = ConsoleTerminal.CanEdit ? new LineEditor(new ConsoleTerminal()) : new DumbLineSource();
-        CommandRunner runner = CreateRunner(new TerminalOutput(AnsiConsole.Console, raw));
-        return await new InteractiveLoop(runner, lines, _options).RunAsync(cancellationToken);
+        ShellContext context = CreateContext(new TerminalOutput(AnsiConsole.Console, raw));
+        ILineSource lines = ConsoleTerminal.CanEdit
+            ? new LineEditor(new ConsoleTerminal(), new Completer(new ClusterNames(context).Find))
+            : new DumbLineSource();
+        return await new InteractiveLoop(new CommandRunner(context), lines, _options).RunAsync(cancellationToken);
     }
 
     /// <summary>
@@ -84,9 +86,8 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         ArgumentNullException.ThrowIfNull(words);
         if (words.Count == 0) throw new ArgumentException("No command is given.", nameof(words));
         await using Stream standardOutput = Console.OpenStandardOutput();
-        CommandRunner runner = CreateRunner(output is null && IsOnTerminal
-            ? new TerminalOutput(AnsiConsole.Console, standardOutput)
-            : new PlainOutput(output ?? standardOutput), () => [Console.OpenStandardInput()]);
+        var runner = new CommandRunner(CreateContext(
+            output is null ? OutputOf(standardOutput) : new PlainOutput(output), () => [Console.OpenStandardInput()]));
         try
         {
             await runner.RunAsync(where: null, () => ReadArguments(words), cancellationToken);
@@ -98,6 +99,9 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         }
         return runner.ExitCode;
     }
+
+    internal static ShellOutput OutputOf(Stream standardOutput) =>
+        IsOnTerminal ? new TerminalOutput(AnsiConsole.Console, standardOutput) : new PlainOutput(standardOutput);
 
     /// <summary>Reads program arguments, and warns of escapes in them. Arguments often hold JSON or Windows paths,
     /// whose backslashes were not meant as escapes.</summary>
@@ -128,10 +132,11 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         : throw new ShellException("LineTooLong",
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
-    private CommandRunner CreateRunner(ShellOutput output, Func<Stream[]>? takeInput = null) =>
-        new(new ShellContext(store, administration, faults, nodes, _options, output)
+    private ShellContext CreateContext(ShellOutput output, Func<Stream[]>? takeInput = null) =>
+        new(store, administration, faults, nodes, _options, output)
         {
             TakeInput = takeInput,
-            States = States
-        });
+            States = States,
+            OpenScreen = output is TerminalOutput && ConsoleTerminal.CanEdit ? () => new ConsoleScreen() : null,
+        };
 }

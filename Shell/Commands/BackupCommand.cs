@@ -65,6 +65,13 @@ internal sealed class BackupCommand : ShellCommand
         {
             BackupFile file = await files.OpenAsync(TransferFile.PathOf(arguments[0]));
             (long rows, long deletions) = await file.VerifyAsync(cancellationToken);
+            if (output.Json is { } json)
+            {
+                json.Flag("ok", true).Number("format", (long)file.Head.FormatVersion).Text("id", $"{file.Head.Id:N}")
+                    .Time("taken", file.Head.Moment).Number("rows", rows).Number("deletions", deletions)
+                    .Text("since", file.Head.Since?.ToString("N")).Text("store", file.Head.Store?.ToString("N"));
+                return;
+            }
             string changes = file.Head.Since is { } since ? $" deletions={deletions} since={since:N}" : "";
             output.Line($"OK format={file.Head.FormatVersion} {file.Name} rows={rows}{changes}"
                 + (file.Head.Store is { } store ? $" store={store:N}" : ""));

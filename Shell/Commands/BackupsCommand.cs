@@ -28,6 +28,13 @@ internal sealed class BackupsCommand : ShellCommand
             return;
         }
         ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(context.Store, cancellationToken)).Record;
+        if (context.Output.Json is { } json)
+        {
+            Describe(json, record, context.Options.TimeProvider.GetUtcNow());
+            json.List("chains", record?.Chains ?? [], chain => json.Time("first", chain.First).Time("last", chain.Last)
+                .Number("files", chain.Files).Number("bytes", chain.Bytes));
+            return;
+        }
         if (record is not null) context.Output.Line(Describe(record, context.Options.TimeProvider.GetUtcNow()));
         foreach (ChainSummary chain in record?.Chains ?? [])
             context.Output.Line(
@@ -44,6 +51,23 @@ internal sealed class BackupsCommand : ShellCommand
             ? ""
             : $" failures={failure.Attempts} problem={Fields.Of(failure.Message)}");
 
+    /// <summary>Adds the property <c>backup</c>, which is null without scheduled backups.</summary>
+    public static void Describe(JsonResult json, ScheduleRecord? record, DateTimeOffset now)
+    {
+        if (record is null)
+        {
+            json.Null("backup");
+            return;
+        }
+        GoodBackup? good = record.Good;
+        json.BeginObject("backup").Text("store", $"{record.Store:N}").Text("place", record.Place)
+            .Time("last", good?.Moment)
+            .Number("ageSeconds", good is null ? null : Math.Max(0, (long)(now - good.Moment).TotalSeconds))
+            .Text("kind", good is null ? null : Kind(good.IsFull)).Number("rows", good?.Rows)
+            .Number("bytes", good?.Bytes).Text("writer", record.Writer)
+            .Number("failures", record.Failure?.Attempts ?? 0).Text("problem", record.Failure?.Message).End();
+    }
+
     public static async Task ListAsync(Word word, ShellOutput output, CancellationToken cancellationToken)
     {
         using IBackupPlace place = BackupPlace.Open(TransferFile.PathOf(word));
@@ -55,6 +79,13 @@ internal sealed class BackupsCommand : ShellCommand
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new ShellException("FileFailed", $"{word.Quoted} cannot be read: {failure.Message}");
+        }
+        if (output.Json is { } json)
+        {
+            json.List("files", catalog.All, backup => json.Time("taken", backup.Moment)
+                .Text("kind", Kind(backup.Since is null)).Number("bytes", backup.File.Length)
+                .Flag("restorable", catalog.IsWhole(backup)).Text("path", place.Describe(backup.File.Name)));
+            return;
         }
         foreach (StoredBackup backup in catalog.All)
         {

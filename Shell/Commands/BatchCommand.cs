@@ -14,6 +14,9 @@ internal sealed class BatchCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (2, int.MaxValue);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        Clause.BeginsAfter(arguments) ? Choices.Of(Clause.Put, Clause.Delete) : Choices.None;
+
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

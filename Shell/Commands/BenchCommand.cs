@@ -26,8 +26,13 @@ internal sealed class BenchCommand : ShellCommand
     [
         OptionSpec.Family, OptionSpec.Consistency, new("clients", TakesValue: true), new("seconds", TakesValue: true),
         new("value-bytes", TakesValue: true), new("keys", TakesValue: true), new("warmup", TakesValue: true),
-        new("seed", TakesValue: true), new("no-load", TakesValue: false), new("json", TakesValue: false),
+        new("seed", TakesValue: true), new("no-load", TakesValue: false),
     ];
+
+    public override IReadOnlyList<string> Verbs => ["put", "get", "mixed"];
+
+    /// <summary>Scripts read its names, which are not in camel case.</summary>
+    public override bool HasOwnJson => true;
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 

@@ -19,14 +19,19 @@ internal sealed class CheckCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (0, 1);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? Choices.Groups : Choices.None;
+
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
         GroupId? only = arguments.Count == 0 ? null : Fields.Group(arguments[0]);
         IReadOnlyDictionary<GroupId, GroupComparison?> results =
             await ReplicaCheck.RunAsync(context.RequireClient(), only, cancellationToken);
-        foreach ((GroupId group, GroupComparison? result) in results)
-            context.Output.Text($"{group} {(result is null ? "unavailable" : Describe(result))}");
+        if (context.Output.Json is { } json) json.List("groups", results, one => Describe(json, one.Key, one.Value));
+        else
+            foreach ((GroupId group, GroupComparison? result) in results)
+                context.Output.Text($"{group} {(result is null ? VerdictOf(result) : Describe(result))}");
 
         Refuse(result => result is { AllAgree: false, Majority: null }, "ReplicasDiffer",
             "the replicas differ and no majority agrees, so none was stopped; see docs/operate/backup.md");
@@ -46,13 +51,24 @@ internal sealed class CheckCommand : ShellCommand
         }
     }
 
+    private static string VerdictOf(GroupComparison? result) =>
+        result is null ? "unavailable" : !result.AllAgree ? "different" : result.Missing.Any() ? "incomplete" : "equal";
+
+    private static void Describe(JsonResult json, GroupId group, GroupComparison? result)
+    {
+        json.Text("group", group.ToString()).Text("verdict", VerdictOf(result));
+        if (result is null) return;
+        json.Number("index", result.Index.Value).List("replicas", result.Descriptor.Replicas.OrderBy(one => one.Node),
+            replica => json.Text("node", replica.Node.Value).Text("digest", result.DigestOf(replica.Id)?.ToString("x8"))
+                .Flag("stopped", result.Outvoted.Contains(replica)));
+    }
+
     private static string Describe(GroupComparison result)
     {
-        string verdict = !result.AllAgree ? "different" : result.Missing.Any() ? "incomplete" : "equal";
         IEnumerable<string> digests = result.Descriptor.Replicas.OrderBy(replica => replica.Node).Select(replica =>
             result.DigestOf(replica.Id) is { } digest ? $"{replica.Node}={digest:x8}" : $"{replica.Node}=none");
         string stopped = string.Join(',', result.Outvoted.Select(replica => replica.Node));
-        return $"{verdict} index={result.Index.Value} {string.Join(' ', digests)}"
+        return $"{VerdictOf(result)} index={result.Index.Value} {string.Join(' ', digests)}"
             + (stopped.Length > 0 ? $" stopped={stopped}" : "");
     }
 }

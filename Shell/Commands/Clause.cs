@@ -11,6 +11,14 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
     public const string If = "if";
     public const string IfVersion = "if-version";
 
+    /// <summary>Whether the next word is a verb, because the given ones are whole clauses.</summary>
+    public static bool BeginsAfter(IReadOnlyList<Word> arguments)
+    {
+        int index = 0;
+        while (index < arguments.Count) index += Ascii.Equals(arguments[index].Bytes.Span, Delete) ? 2 : 3;
+        return index == arguments.Count;
+    }
+
     /// <summary>Divides all arguments of a command into clauses.</summary>
     /// <param name="verbs">The verbs that the command accepts, at least two.</param>
     /// <param name="example">A valid command, for messages.</param>

@@ -15,31 +15,47 @@ internal sealed class CommandRunner(ShellContext context)
     /// <exception cref="OutputFailedException">The output can no longer be written.</exception>
     public async Task RunAsync(string? where, Func<IReadOnlyList<Word>> split, CancellationToken cancellationToken)
     {
+        AnyFailed |= !await TryRunAsync(context.Output, context.Options.Log, where, split,
+            (command, arguments) => command.ExecuteAsync(context, arguments, cancellationToken));
+    }
+
+    /// <summary>Like <see cref="RunAsync"/>, for a caller that carries out the command itself.</summary>
+    /// <returns>False if the command failed.</returns>
+    public static async Task<bool> TryRunAsync(ShellOutput output, TextWriter log, string? where,
+        Func<IReadOnlyList<Word>> split, Func<ShellCommand, CommandArguments, Task> execute)
+    {
         ShellCommand? command = null;
+        bool succeeded = true;
         try
         {
             IReadOnlyList<Word> words = split();
             if (words.Count > 0)
             {
-                command = CommandTable.Find(words[0]);
-                CommandArguments arguments = CommandArguments.Parse(command, words);
-                await command.ExecuteAsync(context, arguments, cancellationToken);
+                command = CommandTable.TryFind(words[0]);
+                var outline = WordOutline.Of(command, words);
+                if (outline.Has(OptionSpec.Json) && command is not { HasOwnJson: true }) output.BeginJson();
+                if (command is null) throw CommandTable.Unknown(words[0]);
+                if (outline.Has(OptionSpec.Help)) HelpCommand.Explain(output, command);
+                else await execute(command, CommandArguments.Parse(command, words));
             }
         }
         catch (Exception exception) when (exception is not OutputFailedException)
         {
-            Report(exception, where, command);
+            succeeded = false;
+            Report(output, log, exception, where, command);
         }
-        await context.Output.FlushAsync();
+        output.EndJson();
+        await output.FlushAsync();
+        return succeeded;
     }
 
-    private void Report(Exception exception, string? where, ShellCommand? command)
+    private static void Report(
+        ShellOutput output, TextWriter log, Exception exception, string? where, ShellCommand? command)
     {
-        AnyFailed = true;
         (string code, string message) = ErrorText.Describe(exception);
         string? column = exception is ShellException { Column: > 0 } located ? $"column {located.Column}" : null;
         string place = string.Join(", ", new[] { where, column, command?.Name }.Where(part => part is not null));
-        context.Output.Error(code, place.Length > 0 ? $"{place}: {message}" : message);
-        if (code == ErrorText.Internal) context.Options.Log.WriteLine(exception);
+        output.Error(code, place.Length > 0 ? $"{place}: {message}" : message);
+        if (code == ErrorText.Internal) log.WriteLine(exception);
     }
 }

@@ -9,8 +9,8 @@ internal static class CommandTable
     [
         new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(),
         new CompareAndSetCommand(), new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(),
-        new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(), new StreamsCommand(),
-        new StateCommand(), new RemindersCommand(),
+        new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(), new TopCommand(),
+        new StreamsCommand(), new StateCommand(), new RemindersCommand(),
         new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
         new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
         new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartNodeCommand(),
@@ -18,13 +18,50 @@ internal static class CommandTable
         new ExitCommand(),
     ];
 
+    /// <summary>What other stores and shells call some of the commands.</summary>
+    private static readonly Dictionary<string, string> s_otherNames = new()
+    {
+        ["delete"] = "del",
+        ["remove"] = "del",
+        ["rm"] = "del",
+        ["set"] = "put",
+        ["write"] = "put",
+        ["read"] = "get",
+        ["list"] = "scan",
+        ["ls"] = "scan",
+        ["keys"] = "scan",
+        ["transaction"] = "txn",
+        ["info"] = "status",
+        ["health"] = "status",
+        ["stop"] = "kill",
+        ["quit"] = "exit",
+        ["q"] = "exit",
+        ["?"] = "help",
+    };
+
+    public static IEnumerable<string> Names => All.Select(command => command.Name);
+
     /// <exception cref="ShellException">There is no such command.</exception>
-    public static ShellCommand Find(Word word)
+    public static ShellCommand Find(Word word) => TryFind(word) ?? throw Unknown(word);
+
+    public static ShellCommand? TryFind(Word word)
     {
         foreach (ShellCommand command in All)
         {
-            if (word.Equals(Encoding.UTF8.GetBytes(command.Name))) return command;
+            if (Ascii.Equals(word.Bytes.Span, command.Name)) return command;
         }
-        throw new ShellException("UnknownCommand", $"{word.Quoted}; type help for the commands");
+        return null;
+    }
+
+    /// <summary>The error for a word that is no command. It names the commands that were likely meant.</summary>
+    public static ShellException Unknown(Word word)
+    {
+        // Nearly any short word is one slip away from the shortest names, so those must be typed exactly.
+        IEnumerable<string> others =
+            s_otherNames.Keys.Where(name => name.Length > 2 || Ascii.Equals(word.Bytes.Span, name));
+        string question = Spelling.Ask(Spelling.Likely(word.Bytes.Span, Names.Concat(others))
+            .Select(name => s_otherNames.GetValueOrDefault(name, name)).Distinct());
+        return new ShellException("UnknownCommand",
+            $"{word.Quoted}; {(question.Length > 0 ? $"{question}Type" : "type")} help for the commands");
     }
 }

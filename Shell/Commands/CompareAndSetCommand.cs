@@ -23,6 +23,7 @@ internal sealed class CompareAndSetCommand : ShellCommand
         CompareAndSetResult result = await context.Store.CompareAndSetAsync(arguments[0].Bytes, ValueOf(arguments[1]),
             ValueOf(arguments[2]), arguments.Family, cancellationToken);
         if (result.Applied) context.Output.Ok();
+        else if (context.Output.Json is { } json) json.Flag("ok", false).Found(result.Current);
         else context.Output.Mismatch(result.Current);
     }
 

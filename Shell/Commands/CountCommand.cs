@@ -24,6 +24,7 @@ internal sealed class CountCommand : ShellCommand
     {
         var options = new ReadOptions(arguments.Family, arguments.Consistency);
         long count = await context.Store.CountAsync(arguments.Range(this) ?? KeyRange.All, options, cancellationToken);
-        context.Output.Line($"{count}");
+        if (context.Output.Json is { } json) json.Number("count", count);
+        else context.Output.Line($"{count}");
     }
 }

@@ -33,7 +33,8 @@ internal sealed class DeleteCommand : ShellCommand
             KeyRange range = RangeOf(arguments);
             context.WarnIfReserved(range.Start);
             long count = await context.Store.DeleteRangeAsync(range, arguments.Family, cancellationToken);
-            context.Output.Line($"({count} rows deleted)");
+            if (context.Output.Json is { } json) json.Flag("ok", true).Number("deleted", count);
+            else context.Output.Line($"({count} rows deleted)");
             return;
         }
         ReadOnlyMemory<byte> key = arguments[0].Bytes;

@@ -15,7 +15,8 @@ internal sealed class ExportCommand : ShellCommand
         A pipe or a device, such as /dev/stdout, is written to. import reads all of it back, byte for byte.
         """;
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Format];
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [new("format", TakesValue: true, Choices.Of("tsv", "ndjson"))];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 

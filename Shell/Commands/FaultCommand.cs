@@ -12,6 +12,9 @@ internal abstract class FaultCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? Choices.Nodes : Choices.None;
+
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

@@ -21,9 +21,12 @@ internal sealed class GetCommand : ShellCommand
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
+        if (arguments.Has("raw") && arguments.Has("json"))
+            throw new ShellException("BadOption", "--raw and --json are two forms of output; give one of them");
         var options = new ReadOptions(arguments.Family, arguments.Consistency);
         ReadOnlyMemory<byte>? value = await context.Store.GetAsync(arguments[0].Bytes, options, cancellationToken);
-        if (value is not { } found) context.Output.Nil();
+        if (context.Output.Json is { } json) json.Bytes("key", arguments[0].Bytes.Span).Found(value);
+        else if (value is not { } found) context.Output.Nil();
         else if (arguments.Has("raw")) context.Output.Raw(found.Span);
         else context.Output.Value(found.Span);
     }

@@ -9,6 +9,7 @@ internal sealed class HelpCommand : ShellCommand
         Output escapes backslash, control characters and bytes that are not UTF-8. To type a printed key back,
         put "..." around it if it has blanks, and a backslash before each quote in it.
         CF is default, lock or write. Errors print as ERR <code>: <what, where, what to do>.
+        Every command takes --help, and --json to print its result or error as JSON. Tab completes words.
         """;
 
     public override string Name => "help";
@@ -19,25 +20,48 @@ internal sealed class HelpCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (0, 1);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? Choices.Of([.. CommandTable.Names]) : Choices.None;
+
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
-        if (arguments.Count == 1)
-        {
-            ShellCommand command = CommandTable.Find(arguments[0]);
-            PrintLines(context, $"{command.Usage}\n{command.Summary}\n{command.Details}");
-            return Task.CompletedTask;
-        }
-        foreach (ShellCommand command in CommandTable.All)
-        {
-            PrintLines(context, $"{command.Usage}\n    {command.Summary}");
-        }
-        PrintLines(context, WordRules);
+        Print(context.Output, arguments);
         return Task.CompletedTask;
     }
 
-    private static void PrintLines(ShellContext context, string text)
+    public static void Print(ShellOutput output, CommandArguments arguments)
     {
-        foreach (string line in text.TrimEnd('\n').Split('\n')) context.Output.Line(line);
+        if (arguments.Count == 1) Explain(output, CommandTable.Find(arguments[0]));
+        else if (output.Json is { } json) json.List("commands", CommandTable.All, command => Explain(output, command));
+        else
+        {
+            foreach (ShellCommand command in CommandTable.All)
+                PrintLines(output, $"{command.Usage}\n    {command.Summary}");
+            PrintLines(output, WordRules);
+        }
+    }
+
+    public static void Explain(ShellOutput output, ShellCommand command)
+    {
+        if (output.Json is not { } json) PrintLines(output, $"{command.Usage}\n{command.Summary}\n{command.Details}");
+        else
+            json.Text("name", command.Name).Text("usage", command.Usage).Text("summary", command.Summary)
+                .Text("details", command.Details)
+                .Texts("options", command.AllOptions.Select(option => $"--{option.Name}"));
+    }
+
+    /// <summary>The list of commands for a program's <c>--help</c>.</summary>
+    public static string Overview()
+    {
+        int width = CommandTable.Names.Max(name => name.Length);
+        IEnumerable<string> lines = CommandTable.All.Select(one => $"  {one.Name.PadRight(width)}  {one.Summary}");
+        return $"Commands:\n{string.Join('\n', lines)}\n\n"
+            + "After a command, --help explains it, and --json prints its result as JSON.";
+    }
+
+    private static void PrintLines(ShellOutput output, string text)
+    {
+        foreach (string line in text.TrimEnd('\n').Split('\n')) output.Line(line);
     }
 }

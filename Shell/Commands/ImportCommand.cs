@@ -11,7 +11,9 @@ internal sealed class ImportCommand : ShellCommand
     public override string Details => $"{TransferFormats.RowsHelp}\n{ImportFormats.Help}";
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [OptionSpec.Format, new("encoding", TakesValue: true)];
+    [
+        new("format", TakesValue: true, Choices.Of("tsv", "csv", "ndjson", "json")), new("encoding", TakesValue: true),
+    ];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 

@@ -1,9 +1,10 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
 /// <summary>Brings a backup's keys with one prefix back into a running cluster, by ordinary writes.</summary>
-internal sealed class PrefixRestore(IKeyValueStore store, IBackup backup, ReadOnlyMemory<byte> prefix)
+internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, ReadOnlyMemory<byte> prefix)
 {
     private const int MostShown = 20;
     private const int BatchRows = 100;
@@ -23,6 +24,7 @@ internal sealed class PrefixRestore(IKeyValueStore store, IBackup backup, ReadOn
     public async Task<long> ShowAsync(ShellOutput output, CancellationToken token)
     {
         (long missing, long different, long equal) = (0, 0, 0);
+        JsonResult? json = output.Json?.BeginList("overwrites");
         await foreach (BackupRow[] rows in ReadBatchesAsync(token))
         {
             ReadOnlyMemory<byte>?[] present =
@@ -31,10 +33,15 @@ internal sealed class PrefixRestore(IKeyValueStore store, IBackup backup, ReadOn
             {
                 if (value is null) missing++;
                 else if (value.Value.Span.SequenceEqual(row.Value.Span)) equal++;
-                else if (++different <= MostShown)
-                    output.Line($"overwrites {Fields.Of(row.Key.Span)}"
-                        + (row.Family == ColumnFamily.Default ? "" : $" cf={row.Family.ToString().ToLowerInvariant()}"));
+                else if (++different <= MostShown) ShowOverwritten(output, row);
             }
+        }
+        if (json is not null)
+        {
+            json.End().BeginObject("backup").Text("id", $"{backup.Head.Id:N}").Time("taken", backup.Head.Moment)
+                .Number("rows", missing + different + equal).Number("missing", missing).Number("different", different)
+                .Number("equal", equal).End();
+            return missing + different + equal;
         }
         if (different > MostShown) output.Line($"overwrites {different - MostShown} more");
         output.Line($"backup {backup.Name} rows={missing + different + equal} missing={missing} different={different} "
@@ -58,6 +65,15 @@ internal sealed class PrefixRestore(IKeyValueStore store, IBackup backup, ReadOn
             progress(written += rows.Length);
         }
         return written;
+    }
+
+    private static void ShowOverwritten(ShellOutput output, BackupRow row)
+    {
+        string family = Families.Name(row.Family);
+        if (output.Json is { } json) json.BeginItem().Bytes("key", row.Key.Span).Text("cf", family).End();
+        else
+            output.Line(
+                $"overwrites {Fields.Of(row.Key.Span)}{(row.Family == ColumnFamily.Default ? "" : $" cf={family}")}");
     }
 
     private async IAsyncEnumerable<BackupRow[]> ReadBatchesAsync(

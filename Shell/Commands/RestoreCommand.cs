@@ -50,7 +50,8 @@ internal sealed class RestoreCommand : ShellCommand
         long total = await NamedBackup.ReadAsync(() => restore.ShowAsync(context.Output, token));
         if (!writes)
         {
-            context.Output.Line("Nothing was written. Add --yes to write these rows.");
+            if (context.Output.Json is { } json) json.Flag("ok", false);
+            else context.Output.Line("Nothing was written. Add --yes to write these rows.");
             return;
         }
         await TransferReport.RunAsync(context, "restore", "restored",

@@ -37,17 +37,24 @@ internal sealed class ScanCommand : ShellCommand
         (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = arguments.Range(this)
             ?? throw new ShellException("BadArgument", $"needs START and END, or --prefix; usage: {Usage}");
         long rows = 0;
+        JsonResult? json = context.Output.Json?.BeginList("rows");
         bool isEmptyRange = !end.IsEmpty && start.Span.SequenceCompareTo(end.Span) >= 0;
         if (!isEmptyRange)
         {
             await foreach (KeyValueEntry entry in context.Store.ScanAsync(start, end, options, cancellationToken))
             {
-                if (options.KeysOnly) context.Output.Key(entry.Key.Span);
+                if (json is not null)
+                {
+                    json.BeginItem().Bytes("key", entry.Key.Span);
+                    if (!options.KeysOnly) json.Bytes("value", entry.Value.Span);
+                    json.End();
+                }
+                else if (options.KeysOnly) context.Output.Key(entry.Key.Span);
                 else context.Output.Row(entry.Key.Span, entry.Value.Span);
                 rows++;
                 await context.Output.FlushIfFullAsync();
             }
         }
-        context.Output.Line($"({rows} rows)");
+        context.Output.EndList($"({rows} rows)");
     }
 }

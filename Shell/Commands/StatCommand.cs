@@ -24,7 +24,15 @@ internal sealed class StatCommand : ShellCommand
         CancellationToken cancellationToken)
     {
         var options = new ReadOptions(arguments.Family, arguments.Consistency);
-        if (await context.Store.ReadAsync(arguments[0].Bytes, options, cancellationToken) is not { } row)
+        VersionedValue? row = await context.Store.ReadAsync(arguments[0].Bytes, options, cancellationToken);
+        if (context.Output.Json is { } json)
+        {
+            json.Bytes("key", arguments[0].Bytes.Span).Flag("found", row is not null)
+                .Number("version", row?.Version ?? 0).Number("bytes", row?.Value.Length)
+                .Fraction("expiresInSeconds", row?.TimeLeft?.TotalSeconds);
+            return;
+        }
+        if (row is null)
         {
             context.Output.Nil();
             return;

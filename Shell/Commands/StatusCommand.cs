@@ -38,12 +38,23 @@ internal sealed class StatusCommand : ShellCommand
     {
         if (arguments.Has("formats"))
         {
-            context.Output.Line($"formats {await context.RequireClient().GetFormatsAsync(cancellationToken)}");
+            string formats = await context.RequireClient().GetFormatsAsync(cancellationToken);
+            if (context.Output.Json is null) context.Output.Line($"formats {formats}");
+            else context.Output.Json.Text("formats", formats);
             return;
         }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-        string[] health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth),
-            .. await DescribeBackupsAsync(context, status, cancellationToken)];
+        ScheduleRecord? backups = await FindBackupsAsync(context, status, cancellationToken);
+        DateTimeOffset now = context.Options.TimeProvider.GetUtcNow();
+        if (context.Output.Json is { } json)
+        {
+            if (!arguments.Has("health")) StatusJson.AddItems(json, status);
+            StatusJson.AddHealth(json, status);
+            BackupsCommand.Describe(json, backups, now);
+            return;
+        }
+        List<string> health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
+        if (backups is not null) health.Add(BackupsCommand.Describe(backups, now));
         if (arguments.Has("health"))
         {
             foreach (string line in health) context.Output.Line(line);
@@ -57,23 +68,21 @@ internal sealed class StatusCommand : ShellCommand
 
     /// <summary>The status must also come from a cluster that cannot serve data, or does not serve it to this user.
     /// </summary>
-    private static async Task<string[]> DescribeBackupsAsync(
+    private static async Task<ScheduleRecord?> FindBackupsAsync(
         ShellContext context, ClusterStatus status, CancellationToken cancellationToken)
     {
-        if (status.Groups.Any(group => group.Leader is null)) return [];
+        if (status.Groups.Any(group => group.Leader is null)) return null;
         using var limit = new CancellationTokenSource(BackupsWithin, context.Options.TimeProvider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            return (await BackupRecords.Schedule.ReadAsync(context.Store, both.Token)).Record is { } record
-                ? [BackupsCommand.Describe(record, context.Options.TimeProvider.GetUtcNow())]
-                : [];
+            return (await BackupRecords.Schedule.ReadAsync(context.Store, both.Token)).Record;
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested
             && failure is KeyValueException or BackupException or OperationCanceledException)
         {
             // `backups` reports this failure.
-            return [];
+            return null;
         }
     }
 

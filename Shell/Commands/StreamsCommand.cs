@@ -16,6 +16,8 @@ internal sealed class StreamsCommand : ShellCommand
         The ID all stands for every dead letter of the provider.
         """;
 
+    public override IReadOnlyList<string> Verbs => ["dead", "resend", "discard"];
+
     public override (int Min, int Max) ArgumentCount => (0, 3);
 
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
@@ -35,30 +37,46 @@ internal sealed class StreamsCommand : ShellCommand
     private static async Task ListQueuesAsync(StreamInspector streams, ShellOutput output, CancellationToken token)
     {
         int count = 0;
+        JsonResult? json = output.Json?.BeginList("queues");
         await foreach (StreamQueueStatus queue in streams.GetQueuesAsync(token))
         {
             count++;
+            if (json is not null)
+            {
+                json.BeginItem().Text("service", queue.Service).Text("provider", queue.Provider)
+                    .Number("number", queue.Queue).Text("silo", queue.Silo)
+                    .Fraction("lagSeconds", queue.Lag.TotalSeconds).Number("behind", queue.RowsBehind)
+                    .Number("waitingStreams", queue.WaitingStreams).Number("bytes", queue.RetainedBytes)
+                    .Number("deadLetters", queue.DeadLetters).Number("losses", queue.Losses).End();
+                continue;
+            }
             output.Line($"queue service={Fields.Of(queue.Service)} provider={Fields.Of(queue.Provider)} "
                 + $"number={queue.Queue} silo={Fields.Of(queue.Silo)} lag_seconds={queue.Lag.TotalSeconds:0.0} "
                 + $"behind={queue.RowsBehind} waiting_streams={queue.WaitingStreams} bytes={queue.RetainedBytes} "
                 + $"dead_letters={queue.DeadLetters} losses={queue.Losses}");
         }
-        output.Line($"({count} queues)");
+        output.EndList($"({count} queues)");
     }
 
     private static async Task ListDeadLettersAsync(
         StreamInspector streams, string? provider, ShellOutput output, CancellationToken token)
     {
         long count = 0;
+        JsonResult? json = output.Json?.BeginList("deadLetters");
         await foreach (DeadLetter letter in streams.GetDeadLettersAsync(provider, token))
         {
             count++;
-            output.Line($"dead provider={Fields.Of(letter.Provider)} id={Fields.Of(letter.Id)} "
-                + $"time={letter.Time.UtcDateTime:s}Z stream={Fields.Of(letter.Stream)} "
-                + $"subscriber={Fields.Of(letter.Subscriber)} reason={Fields.Of(letter.Reason)}");
+            if (json is not null)
+                json.BeginItem().Text("provider", letter.Provider).Text("id", letter.Id).Time("time", letter.Time)
+                    .Text("stream", letter.Stream).Text("subscriber", letter.Subscriber).Text("reason", letter.Reason)
+                    .End();
+            else
+                output.Line($"dead provider={Fields.Of(letter.Provider)} id={Fields.Of(letter.Id)} "
+                    + $"time={letter.Time.UtcDateTime:s}Z stream={Fields.Of(letter.Stream)} "
+                    + $"subscriber={Fields.Of(letter.Subscriber)} reason={Fields.Of(letter.Reason)}");
             await output.FlushIfFullAsync();
         }
-        output.Line($"({count} dead letters)");
+        output.EndList($"({count} dead letters)");
     }
 
     private static async Task RemoveAsync(
@@ -75,6 +93,7 @@ internal sealed class StreamsCommand : ShellCommand
         if (count == 0 && id != "all")
             throw new ShellException("BadArgument",
                 $"there is no dead letter {word.Quoted}; list them with streams dead");
-        output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
+        if (output.Json is { } json) json.Flag("ok", true).Number(resends ? "resent" : "deleted", count);
+        else output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
     }
 }

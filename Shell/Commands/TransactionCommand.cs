@@ -27,6 +27,9 @@ internal sealed class TransactionCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (2, int.MaxValue);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        Clause.BeginsAfter(arguments) ? new Choices(s_verbs) : Choices.None;
+
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

@@ -8,6 +8,8 @@ internal static class TransferReport
     public static async Task RunAsync(ShellContext context, string title, string done,
         Func<IProgressSink, Task<long>> transfer, bool isApart = false)
     {
+        if (isApart && context.Output.Json is not null)
+            throw new ShellException("BadOption", "--json and the rows cannot share standard output; name a file");
         long began = context.Options.TimeProvider.GetTimestamp();
         long rows = 0;
         try
@@ -23,6 +25,8 @@ internal static class TransferReport
         double rate = seconds > 0 ? rows / seconds : 0;
         string line = $"{done} {rows} rows in {seconds:0.00} s ({rate:0} rows/s)";
         if (isApart) await context.Options.Log.WriteLineAsync(line);
+        else if (context.Output.Json is { } json)
+            json.Flag("ok", true).Number("rows", rows).Fraction("seconds", seconds);
         else context.Output.Line(line);
     }
 }

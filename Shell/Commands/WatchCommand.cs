@@ -32,7 +32,8 @@ internal sealed class WatchCommand : ShellCommand
         {
             await foreach (Change change in context.Store.WatchAsync(range, cancellationToken: cancellationToken))
             {
-                context.Output.Line(Describe(change));
+                if (context.Output.Json is { } json) Describe(json, change);
+                else context.Output.Line(Describe(change));
                 await context.Output.FlushAsync();
                 if (change.Kind != ChangeKind.Start && --left == 0) return;
             }
@@ -41,6 +42,14 @@ internal sealed class WatchCommand : ShellCommand
         {
             // Cancellation is the normal end of a watch without a limit.
         }
+    }
+
+    private static void Describe(JsonResult json, Change change)
+    {
+        json.Text("kind", change.Kind.ToString().ToLowerInvariant());
+        if (change.Kind != ChangeKind.Start) json.Bytes("key", change.Key.Span).Number("version", change.Version);
+        if (change.Kind == ChangeKind.Put) json.Bytes("value", change.Value.Span);
+        json.EndDocument();
     }
 
     private static string Describe(Change change) => change.Kind switch

@@ -31,6 +31,7 @@ internal sealed class PlainOutput(Stream stream) : ShellOutput
 
     public override Task WithStepsAsync(string title, Func<Action<string>, Task> work) => work(step =>
     {
+        if (Json is not null) return;
         Text($"... {step}");
         Flush();
     });

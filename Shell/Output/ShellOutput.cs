@@ -24,7 +24,31 @@ internal abstract class ShellOutput
 {
     private readonly ArrayBufferWriter<byte> _escaped = new();
 
-    public void Ok() => EmitLine(OutputStyle.Good, "OK"u8);
+    /// <summary>The result of the running command if it has <c>--json</c>; otherwise null. While it is set, only
+    /// <see cref="Ok"/>, <see cref="EndList"/> and <see cref="Error"/> can print.</summary>
+    public JsonResult? Json { get; private set; }
+
+    public void BeginJson() => Json = new JsonResult(text => Emit(OutputStyle.Normal, text));
+
+    public void EndJson()
+    {
+        using JsonResult? json = Json;
+        Json = null;
+        json?.EndDocument();
+    }
+
+    public void Ok()
+    {
+        if (Json is { } json) json.Flag("ok", true);
+        else EmitLine(OutputStyle.Good, "OK"u8);
+    }
+
+    /// <summary>Ends a list of results: in JSON with its bracket, and otherwise with a line that counts them.</summary>
+    public void EndList(string count)
+    {
+        if (Json is { } json) json.End();
+        else Line(count);
+    }
 
     public void Nil() => EmitLine(OutputStyle.Muted, "(nil)"u8);
 
@@ -66,8 +90,11 @@ internal abstract class ShellOutput
         Line(found);
     }
 
-    public void Error(string code, string message) =>
-        EmitLine(OutputStyle.Bad, Encoding.UTF8.GetBytes($"ERR {code}: {OneLine(message)}"));
+    public void Error(string code, string message)
+    {
+        if (Json is { } json) json.Error(code, message);
+        else EmitLine(OutputStyle.Bad, Encoding.UTF8.GetBytes($"ERR {code}: {OneLine(message)}"));
+    }
 
     /// <summary>Writes bytes unchanged, without a newline.</summary>
     public abstract void Raw(ReadOnlySpan<byte> bytes);
@@ -91,6 +118,7 @@ internal abstract class ShellOutput
 
     private void EmitLine(OutputStyle style, ReadOnlySpan<byte> text)
     {
+        if (Json is not null) throw new InvalidOperationException("The command prints text in spite of --json.");
         Emit(style, text);
         Emit(OutputStyle.Normal, "\n"u8);
     }

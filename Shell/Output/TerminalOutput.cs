@@ -49,13 +49,7 @@ internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : S
     private string Fit(string text)
     {
         const int Beside = 4;
-        string line = OneLine(text);
-        int room = Math.Max(1, console.Profile.Width - Beside);
-        if (TextWidth.Of(line) <= room) return Markup.Escape(line);
-        int end = 0;
-        while (TextWidth.Of(line.AsSpan(0, end + TextWidth.FirstLength(line.AsSpan(end)))) < room)
-            end += TextWidth.FirstLength(line.AsSpan(end));
-        return Markup.Escape(line[..end]) + "…";
+        return Markup.Escape(ScreenText.Fit(OneLine(text), Math.Max(1, console.Profile.Width - Beside)));
     }
 
     /// <summary>

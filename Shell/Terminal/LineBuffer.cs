@@ -20,6 +20,16 @@ internal sealed class LineBuffer
 
     public void Insert(char character) => _text.Insert(Cursor++, character);
 
+    /// <summary>Replaces the text from a position up to the cursor. If the new text ends with a blank, that blank also
+    /// replaces one at the cursor.</summary>
+    public void ReplaceBefore(int start, string text)
+    {
+        bool hasBlank = text.EndsWith(' ') && Cursor < _text.Length && _text[Cursor] == ' ';
+        Remove(start, Cursor + (hasBlank ? 1 : 0));
+        _text.Insert(start, text);
+        Cursor = start + text.Length;
+    }
+
     public void MoveLeft() => Cursor = Previous();
 
     public void MoveRight() => Cursor = Next();

@@ -4,9 +4,10 @@ namespace Orleans.Raft.Shell;
 /// Edits a line on a terminal that supports carriage return and <c>ESC[K</c>. A line longer than the terminal is wide
 /// scrolls sideways.
 /// </summary>
-internal sealed class LineEditor(ITerminal terminal) : ILineSource
+internal sealed class LineEditor(ITerminal terminal, Completer completer) : ILineSource
 {
     private const string EraseToEndOfLine = "\e[K";
+    private const int MostListed = 100;
 
     private readonly LineHistory _history = new();
 
@@ -90,15 +91,28 @@ internal sealed class LineEditor(ITerminal terminal) : ILineSource
         if (text is not null) line.Set(text);
     }
 
-    /// <summary>Completes the name of the command, or the word after it, if only one word begins with the typed
-    /// text.</summary>
-    private static void Complete(LineBuffer line)
+    /// <summary>Completes the word before the cursor as far as it is certain, or else lists the words that
+    /// fit.</summary>
+    private void Complete(LineBuffer line)
     {
-        IEnumerable<string> known = line.Text.Contains(' ', StringComparison.Ordinal)
-            ? CommandTable.All.SelectMany(command => command.Verbs.Select(verb => $"{command.Name} {verb}"))
-            : CommandTable.All.Select(command => command.Name);
-        string[] texts = [.. known.Where(text => text.StartsWith(line.Text, StringComparison.Ordinal))];
-        if (texts.Length == 1) line.Set(texts[0] + " ");
+        Completion completion = completer.Complete(line.Text[..line.Cursor]);
+        if (completion.Text is { } text) line.ReplaceBefore(completion.Start, text);
+        else if (completion.Candidates.Count > 0) List(completion.Candidates);
+    }
+
+    private void List(IReadOnlyList<string> candidates)
+    {
+        const int Gap = 2;
+        int room = Math.Max(1, terminal.Width - 1);
+        string[] shown = [.. candidates.Take(MostListed).Select(word => ScreenText.Fit(word, room))];
+        int width = shown.Max(word => TextWidth.Of(word)) + Gap;
+        terminal.Write("\r\n");
+        foreach (string[] row in shown.Chunk(Math.Max(1, (room + Gap) / width)))
+        {
+            string text = string.Concat(row.Select(word => word + ScreenText.Padding(word, width)));
+            terminal.Write($"{text.TrimEnd()}\r\n");
+        }
+        if (candidates.Count > MostListed) terminal.Write($"and {candidates.Count - MostListed} more\r\n");
     }
 
     private void Draw(string prompt, LineBuffer line)

@@ -124,6 +124,14 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         Assert.EndsWith("OK\n", printed, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_help_lists_the_options_and_the_commands()
+    {
+        (int exitCode, string printed, _) = Run("", "--help");
+        Assert.Equal(0, exitCode);
+        Assert.Matches(@"(?s)Usage:.*--no-fsync.*Commands:\s+put +Sets", printed);
+    }
+
     private (int ExitCode, string Output, string Errors) Run(string input, params string[] arguments)
     {
         var start = new ProcessStartInfo("dotnet", [Program, "--data", _directory, .. arguments])

@@ -135,6 +135,18 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     [Fact]
+    public async Task The_tool_explains_itself_without_a_silo()
+    {
+        (int exitCode, string output, _) = await KvAsync("--help");
+        Assert.Equal(0, exitCode);
+        Assert.Matches(@"(?s)Usage:\s+kv \[options\].*--gateways.*Commands:\s+put +Sets", output);
+        Assert.DoesNotContain("Orleans.Raft.Client", output, StringComparison.Ordinal);
+        (exitCode, output, _) = await KvAsync("put", "--help");
+        Assert.Equal(0, exitCode);
+        Assert.StartsWith("put K V", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_tool_works_through_a_tunnel_with_the_gateways_port_and_gives_up_on_any_other()
     {
         using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));

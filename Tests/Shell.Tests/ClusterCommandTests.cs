@@ -304,10 +304,10 @@ public sealed class ClusterCommandTests
     [InlineData("node rep\t", "node replace ")]
     [InlineData("balance o\t", "balance o")]
     [InlineData("bal\ts\t", "balance status ")]
-    [InlineData("nod\t", "nod")]
+    [InlineData("nod\t", "node")]
     [InlineData("x y\t", "x y")]
     public void Words_of_a_command_are_completed(string keys, string line) =>
-        Assert.Equal(line, new LineEditor(new ScriptedTerminal(keys + "\n")).ReadLine("> "));
+        Assert.Equal(line, new ScriptedTerminal(keys + "\n").CreateEditor().ReadLine("> "));
 
     [Fact]
     public async Task Random_words_are_refused_or_reach_the_controller_unchanged()

@@ -14,6 +14,13 @@ internal sealed class ScriptedTerminal(string keys, int width = 80) : ITerminal
     /// <summary>The line as it was drawn last.</summary>
     public string Row { get; private set; } = "";
 
+    /// <summary>Everything that was written.</summary>
+    public string Written { get; private set; } = "";
+
+    /// <param name="findNames">Null for a cluster without any names.</param>
+    public LineEditor CreateEditor(Func<NameKind, IReadOnlyCollection<byte[]>>? findNames = null) =>
+        new(this, new Completer(findNames ?? (_ => [])));
+
     public void SetEditing(bool editing) => IsEditing = editing;
 
     public ConsoleKeyInfo ReadKey()
@@ -38,6 +45,7 @@ internal sealed class ScriptedTerminal(string keys, int width = 80) : ITerminal
 
     public void Write(string text)
     {
+        Written += text;
         int start = text.LastIndexOf('\r');
         if (text.StartsWith('\r') && text != "\r\n")
         {

@@ -34,13 +34,13 @@ public sealed class TerminalTests
     [InlineData("\u0004", null)]
     [InlineData("ab\u21e4\u0004\n", "b")]
     public void Keys_edit_the_line(string keys, string? line) =>
-        Assert.Equal(line, new LineEditor(new ScriptedTerminal(keys)).ReadLine("> "));
+        Assert.Equal(line, new ScriptedTerminal(keys).CreateEditor().ReadLine("> "));
 
     [Fact]
     public void History_goes_back_and_forth_and_keeps_the_unfinished_line()
     {
         var terminal = new ScriptedTerminal($"one\ntwo\ntwo\n \nnew{Up}{Up}{Up}{Down}{Down}!\n{Up}{Up}?\n");
-        var editor = new LineEditor(terminal);
+        var editor = terminal.CreateEditor();
         Assert.Equal(["one", "two", "two", " ", "new!", "two?"],
             Enumerable.Range(0, 6).Select(_ => editor.ReadLine("> ")));
         Assert.False(terminal.IsEditing);
@@ -58,7 +58,7 @@ public sealed class TerminalTests
             foreach (Rune rune in Enumerable.Range(0, 40).Select(_ =>
                 Keys.EnumerateRunes().ElementAt(random.Next(12)))) keys.Append(rune);
             var terminal = new ScriptedTerminal(keys.Append('\n').ToString(), width: 200);
-            string? line = new LineEditor(terminal).ReadLine("> ");
+            string? line = terminal.CreateEditor().ReadLine("> ");
             Assert.True("> " + line == terminal.Row, $"seed {Seed}, round {round}: {line} is shown as {terminal.Row}");
         }
     }
@@ -67,11 +67,11 @@ public sealed class TerminalTests
     public void A_line_wider_than_the_terminal_scrolls()
     {
         var terminal = new ScriptedTerminal("abcdefghijklmnop\n", width: 12);
-        Assert.Equal("abcdefghijklmnop", new LineEditor(terminal).ReadLine("> "));
+        Assert.Equal("abcdefghijklmnop", terminal.CreateEditor().ReadLine("> "));
         Assert.Equal("> hijklmnop", terminal.Row);
         terminal = new ScriptedTerminal($"象象象象象象{Left}{Left}{Left}{Left}{Left}{Left}{Right}{End}{Home}{Delete}\n",
             width: 10);
-        Assert.Equal("象象象象象", new LineEditor(terminal).ReadLine("> "));
+        Assert.Equal("象象象象象", terminal.CreateEditor().ReadLine("> "));
         Assert.Equal("> 象象象", terminal.Row);
     }
 
@@ -111,7 +111,7 @@ public sealed class TerminalTests
         var options = new ShellOptions();
         var runner = new CommandRunner(new ShellContext(cluster, cluster, cluster, cluster, options,
             new PlainOutput(output)));
-        var lines = new LineEditor(new ScriptedTerminal($"put k 'v\nput k v\n{Up}\b2\nget k\n\u0004"));
+        var lines = new ScriptedTerminal($"put k 'v\nput k v\n{Up}\b2\nget k\n\u0004").CreateEditor();
         Assert.Equal(1, await new InteractiveLoop(runner, lines, options).RunAsync(default));
         string[] printed = Encoding.UTF8.GetString(output.ToArray()).Split('\n');
         Assert.StartsWith("ERR Syntax: column 7: ", printed[0]);

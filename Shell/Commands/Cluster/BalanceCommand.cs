@@ -40,6 +40,12 @@ internal sealed class BalanceCommand : ShellCommand
         AdministrationAnswer answer = await context.AskAsync(new BalanceStatusRequest(), cancellationToken);
         BalanceOverview balance = answer.Balance
             ?? throw new ShellException("Unavailable", "the controller did not report its status; try again");
+        if (context.Output.Json is { } json)
+        {
+            json.Text("state", balance.IsOn ? "on" : "off").Texts("underWay", balance.UnderWay)
+                .Texts("recent", balance.Recent);
+            return;
+        }
         context.Output.Line($"balance state={(balance.IsOn ? "on" : "off")}");
         foreach (string what in balance.UnderWay) context.Output.Text($"under-way {what}");
         foreach (string what in balance.Recent) context.Output.Text($"recent {what}");

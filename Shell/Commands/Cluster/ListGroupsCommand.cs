@@ -33,10 +33,19 @@ internal sealed class ListGroupsCommand : ShellCommand
         else await AddAsync(context, arguments, cancellationToken);
     }
 
+    public static void Describe(JsonResult json, GroupOverview group) => json
+        .Text("group", group.Descriptor.Group.ToString()).Bytes("start", group.Descriptor.Start)
+        .Bytes("end", group.Descriptor.End).Number("bytes", group.Bytes).Number("keys", group.Keys)
+        .Text("leader", group.Leader?.Value)
+        .List("replicas", group.Descriptor.Replicas, replica =>
+            json.Text("node", replica.Node.Value).Text("role", replica.Role.ToString().ToLowerInvariant()))
+        .Fraction("operationsPerSecond", group.OperationsPerSecond).Text("operation", group.Operation);
+
     private static async Task PrintAsync(ShellContext context, CancellationToken cancellationToken)
     {
         AdministrationAnswer answer = await context.AskAsync(new ListGroupsRequest(), cancellationToken);
-        foreach (GroupOverview group in answer.Groups) context.Output.Line(Describe(group));
+        if (context.Output.Json is { } json) json.List("groups", answer.Groups, group => Describe(json, group));
+        else foreach (GroupOverview group in answer.Groups) context.Output.Line(Describe(group));
     }
 
     private async Task AddAsync(ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)

@@ -17,9 +17,12 @@ internal sealed class MergeCommand : ShellCommand
         the end of a merge, repeat it as its error says, with --with.
         """;
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [new("with", TakesValue: true)];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [new("with", TakesValue: true, Choices.Groups)];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
+
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? Choices.Groups : Choices.None;
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)

@@ -17,6 +17,9 @@ internal sealed class MoveCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (3, 3);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count switch { 0 => Choices.Groups, 1 or 2 => Choices.Nodes, _ => Choices.None };
+
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

@@ -25,6 +25,9 @@ internal sealed class NodeCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (2, 2);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments is [var verb] && !verb.Equals("add"u8) ? Choices.Nodes : base.ChoicesAfter(arguments);
+
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

@@ -22,6 +22,11 @@ internal sealed class NodesCommand : ShellCommand
         CancellationToken cancellationToken)
     {
         AdministrationAnswer answer = await context.AskAsync(new ListNodesRequest(), cancellationToken);
+        if (context.Output.Json is { } json)
+        {
+            json.List("nodes", answer.Nodes, node => Describe(json, node));
+            return;
+        }
         foreach (NodeOverview node in answer.Nodes)
         {
             context.Output.Line($"node {Fields.Of(node.Name.Value)} zone={Fields.Of(node.Zone)} "
@@ -31,7 +36,11 @@ internal sealed class NodesCommand : ShellCommand
         }
     }
 
-    private static string NameOf(NodeState state) => state switch
+    public static JsonResult Describe(JsonResult json, NodeOverview node) => json.Text("node", node.Name.Value)
+        .Text("zone", node.Zone).Text("state", NameOf(node.State)).Number("replicas", node.Replicas)
+        .Number("leaders", node.Leaders).Number("bytes", node.Bytes).Text("problem", node.Problem);
+
+    public static string NameOf(NodeState state) => state switch
     {
         NodeState.Up => "up",
         NodeState.Suspect => "suspect",

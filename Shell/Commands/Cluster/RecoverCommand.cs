@@ -27,6 +27,9 @@ internal sealed class RecoverCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? new Choices(["all"], NameKind.Group) : Choices.None;
+
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
@@ -36,10 +39,13 @@ internal sealed class RecoverCommand : ShellCommand
             ?? throw new ShellException("Unavailable", "the cluster returned no recovery plan; try again");
         await Task.WhenAll(Enumerable.Range(0, StatusRequests)
             .Select(_ => RequireLostAsync(context, plan, cancellationToken)));
-        foreach (string line in plan.Lines) context.Output.Text(line);
+        JsonResult? json =
+            context.Output.Json?.Texts("plan", plan.Lines).Texts("lost", plan.Lost.Select(node => node.Value));
+        if (json is null) foreach (string line in plan.Lines) context.Output.Text(line);
         if (!arguments.Has("accept-loss"))
         {
-            context.Output.Line($"Nothing was changed. To do this, run: {command} --accept-loss");
+            if (json is not null) json.Flag("ok", false);
+            else context.Output.Line($"Nothing was changed. To do this, run: {command} --accept-loss");
             return;
         }
         await context.Output.FlushAsync();

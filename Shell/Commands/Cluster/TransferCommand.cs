@@ -15,6 +15,9 @@ internal sealed class TransferCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (2, 2);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count switch { 0 => Choices.Groups, 1 => Choices.Nodes, _ => Choices.None };
+
     public override Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {

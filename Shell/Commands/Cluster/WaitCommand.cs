@@ -22,9 +22,11 @@ internal sealed class WaitCommand : ShellCommand
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("without", TakesValue: true), new("timeout", TakesValue: true)];
+        [new("without", TakesValue: true, Choices.Silos), new("timeout", TakesValue: true)];
 
     public override (int Min, int Max) ArgumentCount => (0, int.MaxValue);
+
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) => Choices.Silos;
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)

@@ -5,11 +5,15 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Shell;
 
 /// <summary>An option of a command, without its leading dashes.</summary>
-internal readonly record struct OptionSpec(string Name, bool TakesValue)
+/// <param name="Values">What Tab offers as its value; null for nothing.</param>
+internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices? Values = null)
 {
-    public static readonly OptionSpec Family = new("cf", TakesValue: true);
-    public static readonly OptionSpec Consistency = new("consistency", TakesValue: true);
-    public static readonly OptionSpec Format = new("format", TakesValue: true);
+    public static readonly OptionSpec Help = new("help", TakesValue: false);
+    public static readonly OptionSpec Json = new("json", TakesValue: false);
+    public static readonly OptionSpec Family =
+        new("cf", TakesValue: true, Choices.Of([.. Families.All.Select(Families.Name)]));
+    public static readonly OptionSpec Consistency =
+        new("consistency", TakesValue: true, Choices.Of("linearizable", "lease", "stale"));
     public static readonly OptionSpec IfVersion = new("if-version", TakesValue: true);
     public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true);
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
@@ -123,12 +127,13 @@ internal sealed class CommandArguments
         ReadOnlyMemory<byte> text = words[index].Bytes[2..];
         int equals = text.Span.IndexOf((byte)'=');
         string name = Encoding.UTF8.GetString(equals < 0 ? text.Span : text.Span[..equals]);
-        if (!command.Options.Any(option => option.Name == name))
+        if (command.FindOption(name) is not { TakesValue: var takesValue })
         {
+            string question = Spelling.Ask(Spelling.Likely(equals < 0 ? text.Span : text.Span[..equals],
+                command.AllOptions.Select(option => option.Name)).Select(likely => $"--{likely}"));
             throw new ShellException("UnknownOption",
-                $"{words[index].Quoted}; usage: {command.Usage} (write -- before words that begin with --)");
+                $"{words[index].Quoted}; {question}usage: {command.Usage} (write -- before words that begin with --)");
         }
-        bool takesValue = command.Options.First(option => option.Name == name).TakesValue;
         Word value = default;
         if (equals >= 0 && !takesValue)
         {

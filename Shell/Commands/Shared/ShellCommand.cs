@@ -16,6 +16,13 @@ internal abstract class ShellCommand
 
     public virtual IReadOnlyList<OptionSpec> Options => [];
 
+    /// <summary>The command's own options, and those that every command has.</summary>
+    public IEnumerable<OptionSpec> AllOptions => Options.Append(OptionSpec.Json).Append(OptionSpec.Help);
+
+    /// <summary>Whether the command prints its JSON as a line of text, and its errors as without
+    /// <c>--json</c>.</summary>
+    public virtual bool HasOwnJson => false;
+
     /// <summary>The allowed values of the first argument; empty if any value is allowed.</summary>
     public virtual IReadOnlyList<string> Verbs => [];
 
@@ -24,6 +31,22 @@ internal abstract class ShellCommand
 
     /// <summary>Like <see cref="ArgumentCount"/>, for a command whose options change it.</summary>
     public virtual (int Min, int Max) ArgumentCountWith(CommandArguments arguments) => ArgumentCount;
+
+    /// <summary>What Tab offers as the argument that follows the given ones.</summary>
+    public virtual Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? new Choices(Verbs) : Choices.None;
+
+    /// <summary>Those of <see cref="Options"/> that Tab offers after the given arguments.</summary>
+    public virtual IEnumerable<OptionSpec> OptionsAfter(IReadOnlyList<Word> arguments) => Options;
+
+    public OptionSpec? FindOption(string name)
+    {
+        foreach (OptionSpec option in AllOptions)
+        {
+            if (option.Name == name) return option;
+        }
+        return null;
+    }
 
     public abstract Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken);

@@ -26,6 +26,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     /// the terminal on which the commands are typed.</summary>
     public Func<Stream[]>? TakeInput { get; init; }
 
+    /// <summary>Takes over the whole terminal. Null unless the output is a terminal that can move the cursor.</summary>
+    public Func<IScreen>? OpenScreen { get; init; }
+
     /// <exception cref="ShellException">The shell cannot stop or isolate nodes of this host.</exception>
     public IFaultControl RequireFaults() => faults ?? throw new ShellException("Unsupported",
         "the shell cannot stop or isolate these nodes, which are processes of their own; stop them yourself, or use "
@@ -52,8 +55,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
         CancellationToken cancellationToken)
     {
         TransactionResult result = await transaction.CommitAsync(cancellationToken);
-        if (result.Conflict is { } conflict) Output.Mismatch(describe(conflict));
-        else Output.Ok();
+        if (result.Conflict is not { } conflict) Output.Ok();
+        else if (Output.Json is not { } json) Output.Mismatch(describe(conflict));
+        else json.Flag("ok", false).Bytes("key", conflict.Key.Span).Number("version", conflict.Version);
     }
 
     /// <summary>Sends a request to the cluster's controller.</summary>

@@ -9,6 +9,15 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
     public async Task ListAsync()
     {
         List<(string Service, StoredIndex Index)> all = await ReadAllAsync();
+        if (context.Output.Json is { } json)
+        {
+            json.List("indexes", all, one => json.Text("index", one.Index.Shape.Name)
+                .Text("class", one.Index.Shape.Class).Flag("unique", one.Index.Shape.IsUnique)
+                .Text("service", StateWords.TextOf(one.Service))
+                .Text("stage", one.Index.Stage.ToString().ToLowerInvariant()).Number("visited", one.Index.Visited)
+                .Number("problemCount", one.Index.ProblemCount).Texts("problems", one.Index.Problems));
+            return;
+        }
         foreach ((string service, StoredIndex index) in all)
         {
             context.Output.Line($"index={Fields.Of(index.Shape.Name)} class={Fields.Of(index.Shape.Class)} "
@@ -23,6 +32,7 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
     public async Task CheckAsync()
     {
         (long rows, long problems) = (0, 0);
+        JsonResult? json = context.Output.Json?.BeginList("problems");
         foreach ((string service, StoredIndex index) in await FindAsync())
         {
             if (index.Stage != IndexStage.Ready)
@@ -33,15 +43,21 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
                 IndexCheck part =
                     (context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
                     ?? throw new ShellException("Refused", "this needs a running silo that has the index");
-                foreach (string problem in part.Problems) context.Output.Text(problem);
+                foreach (string problem in part.Problems)
+                {
+                    if (json is not null) json.Item(problem);
+                    else context.Output.Text(problem);
+                }
                 await context.Output.FlushIfFullAsync();
                 (rows, problems, after) = (rows + part.Rows, problems + part.Problems.Length, part.Next);
             }
             while (after is not null);
         }
+        json?.End().Number("rows", rows);
         if (problems > 0)
             throw new ShellException("Refused", $"{problems} of {rows} states and entries differ; rebuild the index");
-        context.Output.Line($"OK ({rows} states and entries)");
+        if (json is not null) context.Output.Ok();
+        else context.Output.Line($"OK ({rows} states and entries)");
     }
 
     public Task RebuildAsync() => ChangeAsync((catalog, shape) => catalog.Rebuild(shape));

@@ -22,13 +22,16 @@ internal sealed class RemindersCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCount => (0, 2);
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments.Count == 0 ? new Choices([], NameKind.ReminderType) : Choices.None;
+
     public override async Task ExecuteAsync(
         ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
         long limit = arguments.Integer("limit", 1, 1_000_000, DefaultLimit), count = 0;
         DateTime now = context.Options.TimeProvider.GetUtcNow().UtcDateTime;
         // The latest of the kept lines leaves first.
-        PriorityQueue<string, long> kept = new();
+        PriorityQueue<DueReminder, long> kept = new();
         await foreach (KeyValueEntry row in context.Store.ScanAsync(
             KeyRange.Prefix(ProviderKeys.Prefix("reminders")), default, cancellationToken))
         {
@@ -36,13 +39,17 @@ internal sealed class RemindersCommand : ShellCommand
             if ((arguments.Count > 0 && !arguments[0].Equals(reminder.GrainType))
                 || (arguments.Count > 1 && !arguments[1].Equals(reminder.GrainKey))) continue;
             DateTime due = DueOf(reminder, now);
-            kept.Enqueue($"due={due:s}Z type={Fields.Of(reminder.GrainType)} key={Fields.Of(reminder.GrainKey)} "
-                + $"name={Fields.Of(reminder.Name)} period={reminder.Period:c} "
-                + $"service={StateWords.Name(ProviderKeys.Describe(row.Key).Split('/')[2])}", -due.Ticks);
+            kept.Enqueue(new DueReminder(due, reminder, ProviderKeys.Describe(row.Key).Split('/')[2]), -due.Ticks);
             if (++count > limit) kept.Dequeue();
         }
-        foreach (string line in kept.UnorderedItems.Select(item => item.Element).Order(StringComparer.Ordinal))
-            context.Output.Line(line);
+        IEnumerable<DueReminder> next =
+            kept.UnorderedItems.Select(item => item.Element).OrderBy(one => one.Line, StringComparer.Ordinal);
+        if (context.Output.Json is { } json)
+        {
+            json.List("reminders", next, one => one.Describe(json)).Number("total", count);
+            return;
+        }
+        foreach (DueReminder one in next) context.Output.Line(one.Line);
         context.Output.Line(count > limit ? $"({limit} of {count} rows)" : $"({count} rows)");
     }
 
@@ -52,5 +59,15 @@ internal sealed class RemindersCommand : ShellCommand
         return late <= 0 || period <= 0
             ? reminder.StartAt
             : now.AddTicks(Math.Min(period - (late % period), (DateTime.MaxValue - now).Ticks));
+    }
+
+    private sealed record DueReminder(DateTime Due, ReminderRow Row, string Service)
+    {
+        public string Line => $"due={Due:s}Z type={Fields.Of(Row.GrainType)} key={Fields.Of(Row.GrainKey)} "
+            + $"name={Fields.Of(Row.Name)} period={Row.Period:c} service={StateWords.Name(Service)}";
+
+        public void Describe(JsonResult json) => json.Time("due", new DateTimeOffset(Due.Ticks, TimeSpan.Zero))
+            .Bytes("type", Row.GrainType).Bytes("key", Row.GrainKey).Text("name", Row.Name)
+            .Fraction("periodSeconds", Row.Period.TotalSeconds).Text("service", StateWords.TextOf(Service));
     }
 }

@@ -43,34 +43,53 @@ internal sealed class StateCommand : ShellCommand
         _ => ArgumentCount,
     };
 
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
+        arguments is [var verb] && VerbOf(verb) is "list" or "get" or "put" or "del" or "restore"
+            ? new Choices([], NameKind.StateType)
+            : base.ChoicesAfter(arguments);
+
+    public override IEnumerable<OptionSpec> OptionsAfter(IReadOnlyList<Word> arguments) => arguments.Count == 0
+        ? Options
+        : Options.Where(option => OptionsOf(VerbOf(arguments[0])).Contains(option.Name));
+
     public override async Task ExecuteAsync(
         ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
         var views = new StateViews(context, arguments, cancellationToken);
         var edits = new StateEdits(context, arguments, cancellationToken);
         var indexes = new IndexActions(context, arguments, cancellationToken);
-        (Func<Task> run, string options) = VerbOf(arguments) switch
+        string? verb = VerbOf(arguments);
+        Func<Task> run = verb switch
         {
-            "types" => ((Func<Task>)views.TypesAsync, "provider"),
-            "list" => (views.ListAsync, "provider limit"),
-            "get" => (views.GetAsync, "provider version"),
-            "put" => (edits.PutAsync, "provider if-version file"),
-            "del" => (edits.DeleteAsync, "provider if-version"),
-            "restore" => (edits.RestoreAsync, "provider if-version from at key-file"),
-            "indexes" => (indexes.ListAsync, ""),
-            "check" => (indexes.CheckAsync, ""),
-            "rebuild" => (indexes.RebuildAsync, ""),
-            "drop" => (indexes.DropAsync, ""),
+            "types" => views.TypesAsync,
+            "list" => views.ListAsync,
+            "get" => views.GetAsync,
+            "put" => edits.PutAsync,
+            "del" => edits.DeleteAsync,
+            "restore" => edits.RestoreAsync,
+            "indexes" => indexes.ListAsync,
+            "check" => indexes.CheckAsync,
+            "rebuild" => indexes.RebuildAsync,
+            "drop" => indexes.DropAsync,
             _ => throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: {Usage}"),
         };
-        if (Options.Select(option => option.Name).Except([.. options.Split(' '), "service"])
-            .FirstOrDefault(arguments.Has) is { } unused)
-            throw new ShellException("BadOption",
-                $"--{unused} does not belong to state {VerbOf(arguments)}; see help state");
+        if (Options.Select(option => option.Name).Except(OptionsOf(verb)).FirstOrDefault(arguments.Has) is { } unused)
+            throw new ShellException("BadOption", $"--{unused} does not belong to state {verb}; see help state");
         await run();
     }
 
-    private string? VerbOf(CommandArguments arguments) => arguments.Count == 0
-        ? null
-        : Verbs.FirstOrDefault(verb => arguments[0].Equals(Encoding.UTF8.GetBytes(verb)));
+    private static string[] OptionsOf(string? verb) => verb switch
+    {
+        "types" => ["service", "provider"],
+        "list" => ["service", "provider", "limit"],
+        "get" => ["service", "provider", "version"],
+        "put" => ["service", "provider", "if-version", "file"],
+        "del" => ["service", "provider", "if-version"],
+        "restore" => ["service", "provider", "if-version", "from", "at", "key-file"],
+        _ => ["service"],
+    };
+
+    private string? VerbOf(CommandArguments arguments) => arguments.Count == 0 ? null : VerbOf(arguments[0]);
+
+    private string? VerbOf(Word word) => Verbs.FirstOrDefault(verb => Ascii.Equals(word.Bytes.Span, verb));
 }

@@ -119,6 +119,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         if (write.Value.Refusal is not null)
             throw new ShellException("Refused", "the state is moving out, and no running silo knows its class");
         if (write.Value.Applied) context.Output.Ok();
+        else if (context.Output.Json is { } json) json.Flag("ok", false).Number("version", write.Value.Version.Number);
         else context.Output.Mismatch($"version={write.Value.Version.Number}");
     }
 }

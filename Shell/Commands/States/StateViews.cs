@@ -36,6 +36,12 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
             (long count, long sum) = kinds.GetValueOrDefault(address.Kind.Prefix);
             kinds[address.Kind.Prefix] = (count + 1, sum + bytes);
         }
+        if (context.Output.Json is { } json)
+        {
+            json.List("types", kinds, kind => StateWords.Describe(json, StateKind.Parse(kind.Key))
+                .Number("count", kind.Value.Count).Number("bytes", kind.Value.Bytes));
+            return;
+        }
         foreach ((string kind, (long count, long bytes)) in kinds)
             context.Output.Line($"{StateWords.Describe(StateKind.Parse(kind))} count={count} bytes={bytes}");
         context.Output.Line($"({kinds.Count} rows)");
@@ -47,17 +53,22 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         StateFilter filter = StateWords.FilterOf(arguments, hasKey: false, arguments.Count);
         // A grain may have several states, and a state that moves is found twice.
         HashSet<string>? seen = await _states.KindsAsync(filter, token).Skip(1).AnyAsync(token) ? [] : null;
+        JsonResult? json = context.Output.Json?.BeginList("grains");
         await foreach ((StateAddress address, KeyValueEntry row) in
             _states.ListAsync(filter, keysOnly: false, token: token))
         {
             if (address.OldHash is not null) seen ??= [];
             if (RecordHead.Decode(row.Key, row.Value) is (null, null) || seen?.Add(address.Key) == false) continue;
-            if ((await _states.FindIdAsync(address, token)).Key is { } key) context.Output.Key(key);
+            byte[]? key = (await _states.FindIdAsync(address, token)).Key;
+            if (json is not null)
+                json.BeginItem().Bytes("key", key ?? ProviderKeys.Encode(address.Key)).Flag("shortened", key is null)
+                    .End();
+            else if (key is not null) context.Output.Key(key);
             else context.Output.Line($"{address.Key} (shortened)");
             await context.Output.FlushIfFullAsync();
             if (++count == limit) break;
         }
-        context.Output.Line($"({count} rows)");
+        context.Output.EndList($"({count} rows)");
     }
 
     public async Task GetAsync()
@@ -68,6 +79,13 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
             ? await StateEdits.RowsOf(context, kind.Service).ReadAsync(found[0], token)
             : null;
+        if (context.Output.Json is { } json)
+        {
+            json.Number("version", record?.Version.Number ?? 0);
+            if (record?.Value is { } state && IsJson(state.Span)) json.Flag("found", true).Nested("state", state.Span);
+            else json.Found(record?.Value);
+            return;
+        }
         if (arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
         if (record?.Value is not { } value) context.Output.Nil();
         else if (!IsJson(value.Span)) context.Output.Line($"(binary, {value.Length} bytes)");

@@ -21,12 +21,19 @@ internal static class StateWords
 
     public static string IdOf(Word word) => PartOf(word, ProviderKeys.Part(word.Bytes.Span));
 
-    public static string Name(string part) => Fields.Of(ProviderKeys.TextOf(part) ?? part);
+    public static string TextOf(string part) => ProviderKeys.TextOf(part) ?? part;
+
+    public static byte[] IdBytes(string part) => ProviderKeys.BytesOf(part) ?? ProviderKeys.Encode(part);
+
+    public static string Name(string part) => Fields.Of(TextOf(part));
 
     public static string Id(string part) => ProviderKeys.BytesOf(part) is { } bytes ? Fields.Of(bytes) : part;
 
     public static string Describe(StateKind kind) =>
         $"type={Id(kind.Type)} state={Name(kind.Name)} provider={Name(kind.Provider)} service={Name(kind.Service)}";
+
+    public static JsonResult Describe(JsonResult json, StateKind kind) => json.Bytes("type", IdBytes(kind.Type))
+        .Text("state", TextOf(kind.Name)).Text("provider", TextOf(kind.Provider)).Text("service", TextOf(kind.Service));
 
     /// <summary>Returns the only one of some kinds; null if there is none.</summary>
     public static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch

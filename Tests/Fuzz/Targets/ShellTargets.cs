@@ -21,7 +21,8 @@ internal static class FuzzLines
             return words.Count == 0
                 || !(words[0].Equals("import"u8) || words[0].Equals("export"u8) || words[0].Equals("bench"u8)
                     || words[0].Equals("backup"u8) || words[0].Equals("restore"u8) || words[0].Equals("wait"u8)
-                    || words[0].Equals("backups"u8) || words.Any(word => word.Bytes.Span.StartsWith("--file"u8)));
+                    || words[0].Equals("backups"u8) || words.Any(word => word.Bytes.Span.StartsWith("--file"u8))
+                    || words.Any(word => word.Bytes.Span.StartsWith("--count"u8)));
         }
         catch (ShellException)
         {
@@ -64,7 +65,7 @@ internal static class FuzzLines
         0 => Encoding.UTF8.GetBytes(random.Of("--cf", "--cf=lock", "--limit", "--limit=", "--reverse", "--raw", "--",
             "--consistency=stale", "--format=tsv", "--clients", "--from", "--from=3", "--with", "--with=g2", "--undo",
             "--nothing", "--limit=-1", "(nil)", "put", "del", "if", "if-version", "--if-version", "--if-version=0",
-            "--ttl=0.5", "--ttl", "--prefix", "--prefix=", "--range", "--keys-only")),
+            "--ttl=0.5", "--ttl", "--prefix", "--prefix=", "--range", "--keys-only", "--json", "--help")),
         1 => Encoding.UTF8.GetBytes(random.Of("default", "write", "stale", "node-1", "node-9", "5", "NaN", "1e999",
             "g1", "g2", "g0", "g01", "G1", "4097", "99999999999999999999", "-0", "")),
         2 => [(byte)'\'', .. random.Bytes(6), (byte)'\''],
