@@ -77,6 +77,8 @@ internal sealed class KvArguments
         return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
     }
 
+    public bool StartsShell(ParseResult parsed) => parsed.GetValue(_command) is null or [];
+
     /// <exception cref="ArgumentException">An option is invalid; the message says why.</exception>
     public KvRequest Read(ParseResult parsed)
     {

@@ -16,4 +16,4 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     if (request.NoColor) Environment.SetEnvironmentVariable("NO_COLOR", "1");
     return await KvTool.RunAsync(request, cancellation);
 });
-return await StrictCommandLine.RunAsync(arguments.Root, arguments.Split(args));
+return await ShellProgram.RunAsync(arguments.Root, arguments.Split(args), arguments.StartsShell);

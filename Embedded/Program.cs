@@ -39,7 +39,7 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
 });
 
 ProgramHelp.Extend(arguments.Root, HelpCommand.Overview);
-return await StrictCommandLine.RunAsync(arguments.Root, args);
+return await ShellProgram.RunAsync(arguments.Root, args);
 
 static async Task WarnOfNodesAsync(EmbeddedCluster cluster, CancellationToken cancellation)
 {
