@@ -174,7 +174,8 @@ internal sealed class ShellLinesTarget : FuzzTarget
 
     public override void Check(byte[] input, Reading reading)
     {
-        bool failed = ((byte[])reading.Content!).AsSpan().IndexOf("ERR "u8) >= 0;
+        ReadOnlySpan<byte> output = (byte[])reading.Content!;
+        bool failed = output.IndexOf("ERR "u8) >= 0 || output.IndexOf("\"error\":{"u8) >= 0;
         if (!reading.IsAccepted && !failed) throw new FindingException("the exit code is 1, but no error was printed");
     }
 

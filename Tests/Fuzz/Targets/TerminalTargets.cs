@@ -61,6 +61,8 @@ internal sealed class ShellJsonTarget : FuzzTarget
 
     public override bool GeneratesValid => false;
 
+    public override int LeastInputs => 1_000;
+
     public override byte[] Generate(FuzzRandom random) => FuzzLines.Line(random);
 
     public override Reading Read(byte[] input)
