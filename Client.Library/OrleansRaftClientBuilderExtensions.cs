@@ -28,7 +28,12 @@ public static class OrleansRaftClientBuilderExtensions
         // A gateway that came back is used again after at most two refreshes.
         services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
         services.AddSingleton<ClusterConnection>();
-        services.AddSingleton<IClusterAdministration, ClusterAdministration>();
+        services.AddSingleton<IClusterAdministration>(provider =>
+        {
+            OrleansRaftClientOptions options = provider.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value;
+            return new ClusterAdministration(provider.GetRequiredService<IClusterClient>(),
+                provider.GetRequiredService<ClusterConnection>(), options.StatusTimeout, options.Client.Timeout);
+        });
         services.AddSingleton(provider =>
             new KvClient(provider.GetRequiredService<ClusterConnection>(), TimeProvider.System, TaskScheduler.Default,
             provider.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value.Client,

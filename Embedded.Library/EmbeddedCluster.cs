@@ -126,12 +126,13 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await RecoverAsync(recover);
         // The routes do not contain the meta group; only nodes know where it is.
         if (group == GroupId.Meta) LearnRoutes();
-        if (_routes!.Leaders.Pick(group) is not { } node) return GroupReply.Of(GroupReplyStatus.Unavailable);
+        if ((ActivityQuestion.FindNode(request) ?? _routes!.Leaders.Pick(group)) is not { } node)
+            return GroupReply.Of(GroupReplyStatus.Unavailable);
         // An isolated leader may never answer. Then it is unknown whether the request was applied.
         GroupReply reply = _nodes.TryGetValue(node, out StoreNode? store) && store.Find(group) is { } replica
             ? await Attempt.WithinAsync(replica.ExecuteAsync(request), AttemptTimeout, TimeProvider.System)
             : GroupReply.Of(GroupReplyStatus.Unavailable);
-        _routes.Leaders.Learn(group, node, reply);
+        _routes!.Leaders.Learn(group, node, reply);
         return reply;
     }
 

@@ -51,10 +51,14 @@ internal sealed class EmbeddedArguments
         new RootCommand("Orleans.Raft, embedded: a durable cluster in one process, with a shell.")
     {
         _data, _nodes, _groups, _splitAt, _zones, _replicas, _splitSize, _mergeSize, _goneAfter, _moves, _noBalance,
-        _noFlush, _engine, _withoutMajority, NoColor, Verbose,
+        _noFlush, _engine, _withoutMajority, Http, NoColor, Verbose,
     };
 
     public RootCommand Root { get; }
+
+    public Option<int?> Http { get; } = StrictCommandLine.Number("--http", 1, ushort.MaxValue,
+        "The port of the page and the HTTP API, on loopback (default: none). If the input is no terminal, the program "
+        + "then serves until it is stopped.");
 
     public Option<bool> NoColor { get; } = new("--no-color") { Description = "No colours on a terminal." };
 

@@ -33,13 +33,35 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
         if (!options.FlushToDisk)
             await Console.Error.WriteLineAsync("Warning: --no-fsync acknowledges writes before they are on the disk; "
                 + "a power failure may lose acknowledged writes.");
-        return await new ShellSession(cluster.Client, cluster, cluster, cluster, new ShellOptions())
-            .RunAsync(cancellation);
+        return await ServeAsync(cluster, parsed.GetValue(arguments.Http), loggers, cancellation);
     }
 });
 
 ProgramHelp.Extend(arguments.Root, HelpCommand.Overview);
 return await ShellProgram.RunAsync(arguments.Root, args);
+
+static async Task<int> ServeAsync(
+    EmbeddedCluster cluster, int? httpPort, ILoggerFactory loggers, CancellationToken cancellation)
+{
+    IAsyncDisposable? web;
+    try
+    {
+        web = httpPort is { } port ? await EmbeddedWeb.StartAsync(cluster, port, loggers) : null;
+    }
+    catch (IOException failure)
+    {
+        await Console.Error.WriteLineAsync($"ERR PortInUse: {failure.Message} Give --http another port.");
+        return BadStart;
+    }
+    await using (web)
+    {
+        int exitCode = await new ShellSession(cluster.Client, cluster, cluster, cluster, new ShellOptions())
+            .RunAsync(cancellation);
+        if (web is not null && Console.IsInputRedirected)
+            await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return exitCode;
+    }
+}
 
 static async Task WarnOfNodesAsync(EmbeddedCluster cluster, CancellationToken cancellation)
 {

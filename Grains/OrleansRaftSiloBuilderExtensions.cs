@@ -51,6 +51,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddTransient<SlotTableStore>();
         services.AddSingleton<SiloStore>();
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
+        services.TryAddSingleton(s => s.GetRequiredService<SiloStore>().Administration);
         services.AddSingleton<SiloRoutes>();
         services.AddSingleton<RouteLearner>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreGuest>();

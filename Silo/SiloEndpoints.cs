@@ -7,6 +7,8 @@ namespace Orleans.Raft.Silo;
 /// <summary>Where a silo is reached, and where it listens.</summary>
 internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEndPoint Gateway, IPEndPoint? Health)
 {
+    public IPEndPoint? Http { get; init; }
+
     /// <summary>Finds the address that the silo's host name has now.</summary>
     /// <exception cref="ArgumentException">The host name has no address.</exception>
     public static async Task<SiloEndpoints> ResolveAsync(SiloSettings settings, CancellationToken cancellationToken)
@@ -16,7 +18,10 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
         IPAddress listens = settings.Network.ListensOnAny ? any : advertised;
         return new SiloEndpoints(advertised, new IPEndPoint(listens, settings.Network.SiloPort),
             new IPEndPoint(listens, settings.Network.GatewayPort),
-            settings.Network.HealthPort is { } health ? new IPEndPoint(any, health) : null);
+            settings.Network.HealthPort is { } health ? new IPEndPoint(any, health) : null)
+        {
+            Http = settings.Network.HttpPort is { } http ? new IPEndPoint(listens, http) : null,
+        };
     }
 
     /// <summary>Describes the first port that another program uses; null if all are free.</summary>
@@ -25,7 +30,7 @@ internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEn
         (string Key, string Option, IPEndPoint? Endpoint)[] listeners =
         [
             ("SiloPort", "--silo-port", Silo), ("GatewayPort", "--gateway-port", Gateway),
-            ("HealthPort", "--health-port", Health),
+            ("HealthPort", "--health-port", Health), ("Http", "--http", Http),
         ];
         foreach ((string key, string option, IPEndPoint? endpoint) in listeners)
         {

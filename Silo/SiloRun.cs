@@ -7,6 +7,7 @@ using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
+using Orleans.Raft.Web;
 
 namespace Orleans.Raft.Silo;
 
@@ -17,6 +18,8 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     public const int BadStart = 2;
 
     private static readonly TimeSpan FillCheck = TimeSpan.FromMilliseconds(20);
+
+    private WebServer? _web;
 
     public async Task<int> RunAsync()
     {
@@ -76,6 +79,12 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             if (settings.Clustering.UsesSeeds) await host.StartAsync(cancellationToken);
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
+            // The page must also show a cluster that cannot serve.
+            if (endpoints.Http is { } http)
+            {
+                _web = await SiloWeb.StartAsync(host.Services, http);
+                await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
+            }
             await ServeAsync(host.Services.GetRequiredService<SiloNodes>(), cancellationToken);
             await host.Services.GetRequiredService<SiloRestore>().EnsureAsync(cancellationToken);
             return null;
@@ -148,6 +157,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         if (left > 0)
             await Console.Error.WriteLineAsync($"Warning: {settings.Name} stops and still leads {left} group(s) that no "
                 + $"other silo took over within {settings.StopWithin.TotalSeconds} s; they elect another leader.");
+        if (_web is not null) await _web.DisposeAsync();
         await host.StopAsync(CancellationToken.None);
         return 0;
     }

@@ -24,8 +24,23 @@ internal sealed record ScheduleRecord(Guid Store)
     /// <summary>Why the last attempt failed; null if it did not.</summary>
     public BackupFailure? Failure { get; init; }
 
+    /// <summary>The last <see cref="BackupWish"/> that an attempt has served.</summary>
+    public Guid? Served { get; init; }
+
     /// <summary>The latest chains in the place, oldest first.</summary>
     public IReadOnlyList<ChainSummary>? Chains { get; init; }
+}
+
+/// <summary>Asks for a backup before one is due.</summary>
+internal sealed record BackupWish(Guid Id);
+
+/// <summary>What a silo knows of its schedule.</summary>
+internal interface IBackupWatch
+{
+    bool IsScheduled { get; }
+
+    /// <summary>Null unless the last attempt has failed, or a backup is overdue.</summary>
+    string? Problem { get; }
 }
 
 internal sealed record GoodBackup(Guid Id, DateTimeOffset Moment, bool IsFull, long Rows, long Bytes, TimeSpan Took);
@@ -49,6 +64,7 @@ internal static class BackupRecords
 {
     public static readonly RecordRow<ScheduleRecord> Schedule = new("schedule", RecordJson.Default.ScheduleRecord);
     public static readonly RecordRow<RestoreRecord> Restore = new("restore", RecordJson.Default.RestoreRecord);
+    public static readonly RecordRow<BackupWish> Wish = new("wish", RecordJson.Default.BackupWish);
 
     public static bool Holds(ColumnFamily family, ReadOnlySpan<byte> key) =>
         family == ColumnFamily.Default && key.StartsWith("~orleans/backup/"u8);
@@ -82,6 +98,9 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
         return (await write.CommitAsync(token)).Committed;
     }
 
+    public Task WriteAsync(IKeyValueStore store, T record, CancellationToken token) =>
+        new StoreTransaction(store).UseReserve().Put(_key.AsMemory(), Encode(record)).CommitAsync(token);
+
     public ReadOnlyMemory<byte> Encode(T record) =>
         (byte[])[Version, .. JsonSerializer.SerializeToUtf8Bytes(record, json)];
 
@@ -102,6 +121,7 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 }
 
 [JsonSerializable(typeof(ScheduleRecord))]
+[JsonSerializable(typeof(BackupWish))]
 [JsonSerializable(typeof(RestoreRecord))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class RecordJson : JsonSerializerContext;

@@ -35,6 +35,9 @@ internal static class ProviderKeys
     /// <summary>Grain ids are bytes, which need not be valid UTF-8.</summary>
     public static string Part(ReadOnlySpan<byte> id) => Part(Encoding.Latin1.GetString(id));
 
+    /// <summary>A shortened part is shown as it is stored, so it is also accepted so.</summary>
+    public static string PartOrSelf(string text) => IsShortened(text) ? text : Part(text);
+
     /// <summary>Whether a part is the start of a long string and its hash.</summary>
     public static bool IsShortened(string part) =>
         part.Length == KeptLength + 1 + (2 * SHA256.HashSizeInBytes) && part[KeptLength] == '=';

@@ -27,6 +27,8 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
 
     public static bool HasChunks(ReadOnlySpan<byte> row) => row is [ChunkedKind, ..];
 
+    public static bool IsCleared(ReadOnlySpan<byte> row) => row is [ClearedKind, ..];
+
     public static long StampOf(ReadOnlySpan<byte> row) =>
         row.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt64LittleEndian(row[1..]);
 

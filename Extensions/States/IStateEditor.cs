@@ -10,8 +10,17 @@ internal interface IStateEditor
     /// <summary>Compares a part of an index with the states.</summary>
     /// <param name="after">Null for the first part.</param>
     Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token);
+
+    /// <summary>Finds the next page of states by an index.</summary>
+    Task<IndexHits?> QueryAsync(string service, IndexShape index, IndexSearch search, CancellationToken token);
 }
 
 /// <param name="Rows">How many states or entries were compared.</param>
 /// <param name="Next">Where the next part begins; null after the last.</param>
 internal sealed record IndexCheck(int Rows, string[] Problems, byte[]? Next);
+
+/// <summary>Asks for one value or the start of a tuple, or else for a range whose ends may be open.</summary>
+internal sealed record IndexSearch(object? Value, object? First, object? Before, string? After);
+
+/// <param name="Next">Null after the last page.</param>
+internal sealed record IndexHits((byte[] RowKey, string Place)[] States, string? Next);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -25,6 +26,18 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
         return Array.Find(catalog.Kinds, guarded => guarded.Prefix == prefix) is { } found
             ? ProviderKeys.Encode(found.Epoch.ToString(CultureInfo.InvariantCulture))
             : null;
+    }
+
+    /// <summary>Lists the indexes of all services.</summary>
+    public static async IAsyncEnumerable<(string Service, StoredIndex Index)> ListAsync(
+        IKeyValueStore store, [EnumeratorCancellation] CancellationToken token)
+    {
+        await foreach (KeyValueEntry row in store.ScanAsync(KeyRange.Prefix(StateLayout.Root), default, token))
+        {
+            string service = ProviderKeys.Describe(row.Key[StateLayout.Root.Length..]);
+            foreach (StoredIndex index in (await new IndexCatalogRow(store, service).ReadAsync(token)).Indexes)
+                yield return (service, index);
+        }
     }
 
     public async Task<IndexCatalog> ReadAsync(CancellationToken token, Consistency consistency = default) =>

@@ -10,6 +10,14 @@ internal sealed record ReminderRow(
             reader.ReadString(), DateTime.FromBinary(reader.ReadInt64()), TimeSpan.FromTicks(reader.ReadInt64()),
             reader.ReadString()));
 
+    public DateTime DueAfter(DateTime now)
+    {
+        (long late, long period) = ((now - StartAt).Ticks, Period.Ticks);
+        return late <= 0 || period <= 0
+            ? StartAt
+            : now.AddTicks(Math.Min(period - (late % period), (DateTime.MaxValue - now).Ticks));
+    }
+
     public byte[] Encode() => RowFormat.Write(writer =>
     {
         writer.WriteBlob(GrainType);

@@ -80,6 +80,12 @@ internal sealed record StateAddress(StateKind Kind, string Key)
             : address;
     }
 
+    /// <summary>Adds the grain's whole id, if that is what a person has given.</summary>
+    public StateAddress WithId(ReadOnlySpan<byte> grainType, ReadOnlySpan<byte> grainKey) =>
+        IsShortened && ProviderKeys.Part(grainType) == Kind.Type && ProviderKeys.Part(grainKey) == Key
+            ? Of(Kind, grainType, grainKey)
+            : this;
+
     public (byte[] Type, byte[] Key) DecodeId(ReadOnlyMemory<byte> row) =>
         RowFormat.Read(IdKey, row, reader => (reader.ReadRun(), reader.ReadRun()));
 

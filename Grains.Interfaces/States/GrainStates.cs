@@ -61,16 +61,12 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             object value, string? after = null, CancellationToken cancellationToken = default)
         {
             ArgumentNullException.ThrowIfNull(value);
-            byte[] first = IndexValues.Encode(value);
-            return RunAsync(new(name, first, [.. first, IndexValues.AfterAll], FindsOne: false, after),
-                cancellationToken);
+            return RunAsync(IndexQuery.Of(name, value, after), cancellationToken);
         }
 
         public IAsyncEnumerable<StoredState<T>> RangeAsync(
             object? first, object? before, string? after = null, CancellationToken cancellationToken = default) =>
-            RunAsync(new(name, first is null ? [] : IndexValues.Encode(first),
-                before is null ? [IndexValues.AfterAll] : IndexValues.Encode(before), FindsOne: false, after),
-                cancellationToken);
+            RunAsync(IndexQuery.Between(name, first, before, after), cancellationToken);
 
         private IAsyncEnumerable<StoredState<T>> RunAsync(IndexQuery query, CancellationToken cancellationToken) =>
             PagesAsync(async (place, token) => await calls.Query<T>(query with { After = place }, token)

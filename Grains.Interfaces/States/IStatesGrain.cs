@@ -39,17 +39,39 @@ internal interface IStatesGrain : IGrainWithStringKey
     [Alias("Check")]
     Task<(int Rows, string[] Problems, byte[]? Next)?> Check(
         string service, long index, byte[]? after, CancellationToken cancellationToken);
+
+    /// <summary>Like <see cref="Query"/>, for a caller that does not have the class.</summary>
+    [Alias("Find")]
+    Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
+        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
 }
 
 /// <param name="Next">Null after the last page.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StatePage`1")]
-internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [property: Id(1)] string? Next);
+internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [property: Id(1)] string? Next)
+{
+    /// <summary>The keys of the states' rows. They stay on the silo.</summary>
+    [field: NonSerialized]
+    public byte[][] RowKeys { get; init; } = [];
+}
 
 /// <summary>Asks for the encoded values from <paramref name="First"/> to before <paramref name="Before"/>.</summary>
 /// <param name="FindsOne">Whether to find one state with the first value.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.IndexQuery")]
 internal sealed record IndexQuery([property: Id(0)] string Index, [property: Id(1)] byte[] First,
-    [property: Id(2)] byte[] Before, [property: Id(3)] bool FindsOne, [property: Id(4)] string? After);
+    [property: Id(2)] byte[] Before, [property: Id(3)] bool FindsOne, [property: Id(4)] string? After)
+{
+    /// <summary>Asks for a value, and for all tuples that begin with it.</summary>
+    public static IndexQuery Of(string index, object value, string? after)
+    {
+        byte[] first = IndexValues.Encode(value);
+        return new(index, first, [.. first, IndexValues.AfterAll], FindsOne: false, after);
+    }
+
+    public static IndexQuery Between(string index, object? first, object? before, string? after) =>
+        new(index, first is null ? [] : IndexValues.Encode(first),
+            before is null ? [IndexValues.AfterAll] : IndexValues.Encode(before), FindsOne: false, after);
+}
 
 /// <summary>A client's calls.</summary>
 internal sealed class RemoteStateCalls(IGrainFactory grains) : IStateCalls

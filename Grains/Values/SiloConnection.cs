@@ -39,7 +39,8 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
         RouteTable? current = group == GroupId.Meta || !ReferenceEquals(_seen, known.Known?.Ranges)
             ? Refresh()
             : _routes;
-        if (current is not { } routes || Choose(routes, group, request.Kind) is not { } asked)
+        if (current is not { } routes
+            || (ActivityQuestion.FindNode(request) ?? Choose(routes, group, request.Kind)) is not { } asked)
             return GroupReply.Of(GroupReplyStatus.Unavailable);
         GroupReply reply = await AskAsync(routes, group, asked, request);
         // The reply names the leader, and nothing was proposed: the leader can be asked at once.

@@ -8,6 +8,8 @@ namespace Orleans.Raft.Grains;
 /// <summary>Runs clients' requests on the store.</summary>
 internal sealed class SiloStore : IAsyncDisposable
 {
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
+
     private readonly SiloNodes _nodes;
     private readonly RequestJoiner _joiner;
     private readonly SiloConnection _forRestore;
@@ -23,12 +25,16 @@ internal sealed class SiloStore : IAsyncDisposable
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
         Client = CreateClient(connection);
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
+        Administration = new Raft.Client.ClusterAdministration(
+            grains, connection, StatusTimeout, nodes.Options.Client.Timeout);
     }
 
     public BundleServer Bundles { get; }
 
     /// <summary>Runs the calls of applications, with sessions of its own.</summary>
     public KvClient Client { get; }
+
+    public IClusterAdministration Administration { get; }
 
     public OpenWatches Watches { get; }
 

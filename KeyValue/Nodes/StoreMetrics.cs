@@ -15,9 +15,9 @@ public sealed class StoreMetrics : IDisposable
     private readonly StoreNode _node;
     private readonly KeyValuePair<string, object?> _tag;
 
-    internal StoreMetrics(StoreNode node)
+    internal StoreMetrics(StoreNode node, ActivityLog activity)
     {
-        _node = node;
+        (_node, Activity) = (node, activity);
         _tag = new("node", node.Name.Value);
         Count("raft.proposed_batches", "{batch}", StoreCount.ProposedBatches);
         Count("raft.committed_entries", "{entry}", StoreCount.CommittedEntries);
@@ -55,6 +55,8 @@ public sealed class StoreMetrics : IDisposable
         _meter.CreateObservableGauge("raft.flush_stall_seconds",
             () => new Measurement<double>(_node.Storage.StalledFor.TotalSeconds, _tag), "s");
     }
+
+    internal ActivityLog Activity { get; }
 
     public void Dispose() => _meter.Dispose();
 

@@ -18,6 +18,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     StoreCounters IReplicaHost.Counters => Counters;
 
+    ActivityLog? IReplicaHost.Activity => _metrics?.Activity;
+
     SnapshotPace IReplicaHost.SnapshotPace => _replicas.SnapshotPace;
 
     ElectionQueue IReplicaHost.Elections => _replicas.Elections;

@@ -162,7 +162,7 @@ public sealed partial class StoreNode : IAsyncDisposable
             node.States = states = await EngineChoice.OpenAsync(options, storage, node.Space.Memory);
             node.Formed = node.WatchFormationAsync(isNewFolder);
             node._formation.Start();
-            if (options.IsMeasured) node._metrics = new StoreMetrics(node);
+            if (options.IsMeasured) node._metrics = new StoreMetrics(node, new(node.Name, options.Time, options.Seed));
             return node;
         }
         catch

@@ -24,6 +24,9 @@ internal interface IReplicaHost
 
     StoreCounters Counters { get; }
 
+    /// <summary>Null if the node is not measured.</summary>
+    ActivityLog? Activity { get; }
+
     SnapshotPace SnapshotPace { get; }
 
     ElectionQueue Elections { get; }

@@ -77,7 +77,9 @@ internal sealed class LeaderReport(Replica replica)
         _madeAt = now;
         _merges = state.Merges;
         _current = leads ? Make(now) : null;
-        if (isNews) replica.Host.NoteGroupChanged();
+        if (!isNews) return;
+        replica.Host.NoteGroupChanged();
+        if (_current is { } current) replica.Host.Activity?.NoteReport(before, current);
     }
 
     private GroupReport Make(TimeSpan now)

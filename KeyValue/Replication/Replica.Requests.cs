@@ -31,6 +31,9 @@ public sealed partial class Replica
 
     internal void Answer(RequestInput request, GroupReply reply)
     {
+        // The caller may use the batch's bytes again once it has the reply.
+        if (request.ArrivedAt is { } arrived && reply.Status == GroupReplyStatus.Answered && Now is var now)
+            Host.Activity!.NoteAnswered(request.Request, State.Limits, now - arrived, now);
         if (request.TryComplete(reply with { Claim = request.Claim })) _inbox.Release(request.Request);
     }
 

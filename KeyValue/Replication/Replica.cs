@@ -255,7 +255,10 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
             Host.Counters.Add(StoreCount.BusyRequests, 1);
             return Task.FromResult(GroupReply.Of(GroupReplyStatus.Busy));
         }
-        var input = new RequestInput(request, isOwn);
+        var input = new RequestInput(request, isOwn)
+        {
+            ArrivedAt = isOwn || Host.Activity is null || Group == GroupId.Meta ? null : Now,
+        };
         Post(input);
         return input.Reply;
     }

@@ -117,6 +117,9 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
     /// <summary>Whether the request comes from the node itself rather than from a client.</summary>
     public bool IsOwn { get; } = isOwn;
 
+    /// <summary>When a client's request came, if the node measures that.</summary>
+    public TimeSpan? ArrivedAt { get; init; }
+
     /// <summary>For a write, the log entry that holds it.</summary>
     public EntryId Entry { get; set; }
 

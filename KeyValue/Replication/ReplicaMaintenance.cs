@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Serves the steps of backups and comparisons. Used only within the replica's turn.</summary>
@@ -22,6 +24,10 @@ internal sealed class ReplicaMaintenance(Replica replica)
         if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
         {
             replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
+        }
+        else if (request.Step == MaintenanceStep.Activity)
+        {
+            replica.Answer(input, DescribeActivity(request));
         }
         else if (!CanPropose)
         {
@@ -56,6 +62,12 @@ internal sealed class ReplicaMaintenance(Replica replica)
         Changed.Clear();
         Digests.Dispose();
     }
+
+    private GroupReply DescribeActivity(MaintenanceRequest request) => (replica.Host.Activity?.Describe(
+        (byte)request.Earlier, (long)request.Id, (ushort)(request.Earlier >> 8), replica.Now) is { } activity
+        ? Answer(JsonSerializer.SerializeToUtf8Bytes(activity, ActivityJson.Default.NodeActivity))
+        : Failure("this node keeps no such activity")) with
+    { LeaderHint = replica.LeaderNode };
 
     /// <summary>Returns the answer if it can be given without appending a log entry; otherwise null.</summary>
     private GroupReply? FindAnswer(MaintenanceRequest request) => request.Step switch

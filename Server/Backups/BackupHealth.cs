@@ -5,7 +5,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>What this silo last read of the store's backups, for probes and metrics. Thread-safe.</summary>
-internal sealed class BackupHealth : IDisposable
+internal sealed class BackupHealth : IBackupWatch, IDisposable
 {
     /// <summary>
     /// A backup may be this late, beyond twice its period and duration, before that counts as a problem.
@@ -32,7 +32,8 @@ internal sealed class BackupHealth : IDisposable
         : _record?.Good is null ? "there is no good backup yet"
         : $"the last good backup is {(long)Age.TotalSeconds} s old";
 
-    /// <summary>Null unless the last attempt has failed, or a backup is overdue.</summary>
+    public bool IsScheduled => _settings.To is not null;
+
     public string? Problem => _settings.To is null ? null
         : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
         : Age > (2 * (_settings.Every + (_record?.Good?.Took ?? TimeSpan.Zero))) + Allowance

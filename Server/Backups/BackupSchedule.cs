@@ -57,7 +57,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     {
         try
         {
-            TimeSpan wait = UntilDue(health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record));
+            TimeSpan wait = UntilDue(health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record),
+                await ReadWishAsync(token));
             if (wait > TimeSpan.Zero) return wait < LongestPause ? wait : LongestPause;
             await using RaftLockHandle? turn =
                 await BackupSettings.LockOf(store.Client, "backup").TryAcquireAsync(default, token);
@@ -78,9 +79,12 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         }
     }
 
-    private TimeSpan UntilDue(ScheduleRecord? record)
+    private async Task<Guid?> ReadWishAsync(CancellationToken token) =>
+        (await BackupRecords.Wish.ReadAsync(store.Client, token)).Record?.Id;
+
+    private TimeSpan UntilDue(ScheduleRecord? record, Guid? wish)
     {
-        if (record?.Attempted is not { } attempted) return TimeSpan.Zero;
+        if (record?.Attempted is not { } attempted || wish != record.Served) return TimeSpan.Zero;
         TimeSpan period = settings.Every;
         if (record.Failure is { Attempts: var failures and < 20 } && FirstRetry * (1 << (failures - 1)) is var pause)
             period = pause < period ? pause : period;
@@ -94,14 +98,15 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     {
         (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) =
             await BackupRecords.Schedule.ReadAsync(store.Client, token);
-        if (UntilDue(record) > TimeSpan.Zero) return;
+        Guid? wish = await ReadWishAsync(token);
+        if (UntilDue(record, wish) > TimeSpan.Zero) return;
         if (record is null)
         {
             await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, new ScheduleRecord(Guid.NewGuid()), token);
             return;
         }
         var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, Time);
-        record = await taker.RunAsync(record with { Writer = nodes.SiloName }, token);
+        record = await taker.RunAsync(record with { Writer = nodes.SiloName, Served = wish }, token);
         if (record.Failure is { } failure) LogFailed(logger, record.Place!, failure.Message);
         else LogTaken(
             logger, record.Good!.IsFull ? "full backup" : "backup of changes", record.Good.Rows, record.Place!);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -11,6 +12,7 @@ internal static class BackupServices
     {
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
         services.AddHostedService<BackupSchedule>();
+        services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.Configure<OrleansRaftOptions>(store => store.WhyHeldBack = SiloRestore.Reason);
     }
 

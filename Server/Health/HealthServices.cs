@@ -3,13 +3,14 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Registers <see cref="OrleansRaftHealth"/>.</summary>
+/// <summary>Registers <see cref="OrleansRaftHealth"/>, and what else operators use on a silo.</summary>
 internal static class HealthServices
 {
     public static void AddSiloHealth(this IServiceCollection services) => services
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
+        .AddSingleton<Extensions.IStateEditor, Client.RemoteStateEditor>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
 
     /// <summary>Passes the store to the health service once Orleans has created it. A probe must not create the store:

@@ -9,7 +9,7 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Does on this silo what applications and operators ask about states.</summary>
-internal sealed class SiloStateCalls(SiloStates states, IServiceProvider services) : IStateCalls, IStateEditor
+internal sealed class SiloStateCalls(SiloStates states, IServiceProvider services) : IStateCalls
 {
     private readonly StateQueries _queries = new(states);
 
@@ -66,10 +66,26 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             ? await keeper.CheckAsync(after, token)
             : null;
 
+    public async Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
+        string service, string stateClass, IndexQuery query, CancellationToken token)
+    {
+        if (service != states.Rows.Service
+            || states.AllRules.FirstOrDefault(one => $"{one.Class}" == stateClass) is not { } rules) return null;
+        try
+        {
+            return await rules.FindAsync(_queries, query, token);
+        }
+        catch (Exception failure) when (failure is InvalidOperationException or ArgumentException)
+        {
+            throw new AdministrationRefusedException(failure.Message);
+        }
+    }
+
     private static StateFacts FactsOf(ReadOnlyMemory<byte> value, StateRules rules, OrleansRaftStateOptions options)
     {
         if (value.Length > options.MaxStateBytes)
-            throw new KeyValueArgumentException("ValueTooLarge", $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
+            throw new KeyValueArgumentException("ValueTooLarge",
+                $"MaxStateBytes allows {options.MaxStateBytes} bytes.");
         try
         {
             return rules.FactsOf(value, options);

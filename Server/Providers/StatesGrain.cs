@@ -45,6 +45,11 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
                 : null,
             other => other.Check(service, index, after, cancellationToken));
 
+    public Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
+        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken) => AskAsync(
+        calls => calls.FindAsync(service, stateClass, query, cancellationToken),
+        other => other.Find(service, stateClass, query, cancellationToken));
+
     private async Task<T?> AskAsync<T>(Func<SiloStateCalls, Task<T?>> here, Func<IStatesGrain, Task<T?>> elsewhere)
     {
         // The work leaves the grain's one thread free for other clients.

@@ -18,6 +18,9 @@ internal sealed record NetworkSettings
     /// <summary>The port for health probes; null if the silo answers none.</summary>
     public int? HealthPort { get; init; }
 
+    /// <summary>The port of the page and the HTTP API; null if the silo serves neither.</summary>
+    public int? HttpPort { get; init; }
+
     public static NetworkSettings Read(SettingsReader reader)
     {
         var settings = new NetworkSettings
@@ -27,12 +30,16 @@ internal sealed record NetworkSettings
             SiloPort = reader.Number("SiloPort", 11111, 1, IPEndPoint.MaxPort) ?? 0,
             GatewayPort = reader.Number("GatewayPort", 30000, 1, IPEndPoint.MaxPort) ?? 0,
             HealthPort = reader.Number("HealthPort", null, 1, IPEndPoint.MaxPort),
+            HttpPort = reader.Number("Http", null, 1, IPEndPoint.MaxPort),
         };
         reader.Check("Address", Uri.CheckHostName(settings.Address) is not (UriHostNameType.Unknown
             or UriHostNameType.Basic), "an IP address or a host name");
         reader.Check("HealthPort", settings.HealthPort is not { } health
             || (health != settings.SiloPort && health != settings.GatewayPort),
             "a port other than SiloPort (--silo-port) and GatewayPort (--gateway-port)");
+        reader.Check("Http", settings.HttpPort is not { } http
+            || (http != settings.SiloPort && http != settings.GatewayPort && http != settings.HealthPort),
+            "a port other than those of --silo-port, --gateway-port and --health-port");
         reader.Check("GatewayPort", settings.GatewayPort != settings.SiloPort,
             "a port other than SiloPort (--silo-port)");
         return settings;

@@ -39,6 +39,8 @@ internal sealed record SiloSettings
         .. SecuritySettings.All,
         ("HealthPort", "--health-port", "The port of the probes under /health, on all addresses "
             + "(default: none)."),
+        ("Http", "--http", "The port of the page and the HTTP API. Unless callers need a token or a certificate, it is "
+            + "open on loopback only (default: none)."),
         ("Otlp", "--otlp", "Where metrics and traces go: the OTLP endpoint of an OpenTelemetry collector over HTTP, "
             + "such as http://collector:4318 (default: nowhere)."),
         ("ClusterId", "--cluster-id", "The name of the Orleans cluster (default orleans-raft)."),

@@ -104,6 +104,7 @@ internal sealed class StateQueries(SiloStates states)
         Func<T?, StateAddress, byte[], bool> matches, CancellationToken token)
     {
         List<StoredState<T>> page = [];
+        List<byte[]> keys = [];
         int done = 0;
         for (long bytes = 0; done < found.Length && bytes < PageBytes;)
         {
@@ -116,12 +117,16 @@ internal sealed class StateQueries(SiloStates states)
                 if (record?.Value is not { } value) continue;
                 bytes += value.Length;
                 T? state = Deserialize<T>(address, value);
-                if (matches(state, address, place))
-                    page.Add(await DescribeAsync(address, state!, record, place, token));
+                if (!matches(state, address, place)) continue;
+                page.Add(await DescribeAsync(address, state!, record, place, token));
+                keys.Add(address.RowKey);
             }
         }
         bool hasMore = done < found.Length || found.Length == PageStates;
-        return new StatePage<T>([.. page], hasMore ? Base64Url.EncodeToString(found[done - 1].Place) : null);
+        return new StatePage<T>([.. page], hasMore ? Base64Url.EncodeToString(found[done - 1].Place) : null)
+        {
+            RowKeys = [.. keys],
+        };
     }
 
     private T? Deserialize<T>(StateAddress address, ReadOnlyMemory<byte> value)

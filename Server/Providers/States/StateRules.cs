@@ -17,6 +17,9 @@ internal abstract class StateRules
     public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
 
     public abstract Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token);
+
+    public abstract Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
+        StateQueries queries, IndexQuery query, CancellationToken token);
 }
 
 internal sealed class StateRules<T> : StateRules
@@ -50,4 +53,10 @@ internal sealed class StateRules<T> : StateRules
 
     public override Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token) =>
         move.MirrorAsync<T>(state, token);
+
+    public override async Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
+        StateQueries queries, IndexQuery query, CancellationToken token) =>
+        await queries.QueryAsync<T>(query, token) is { } page
+            ? ([.. page.RowKeys.Zip(page.States, (key, state) => (key, state.Place))], page.Next)
+            : null;
 }

@@ -1,5 +1,4 @@
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
@@ -90,17 +89,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
                 : "several indexes have this name; name the CLASS or --service");
     }
 
-    private async Task<List<(string Service, StoredIndex Index)>> ReadAllAsync()
-    {
-        const string Layouts = StateLayout.Root;
-        List<(string, StoredIndex)> all = [];
-        await foreach (KeyValueEntry row in context.Store.ScanAsync(KeyRange.Prefix(Layouts), default, token))
-        {
-            string service = ProviderKeys.Describe(row.Key[Layouts.Length..]);
-            if ((StateWords.NameOf(arguments.Option("service")) ?? service) != service) continue;
-            all.AddRange((await new IndexCatalogRow(context.Store, service).ReadAsync(token))
-                .Indexes.Select(index => (service, index)));
-        }
-        return all;
-    }
+    private ValueTask<List<(string Service, StoredIndex Index)>> ReadAllAsync() =>
+        IndexCatalogRow.ListAsync(context.Store, token)
+            .Where(one => (StateWords.NameOf(arguments.Option("service")) ?? one.Service) == one.Service)
+            .ToListAsync(token);
 }

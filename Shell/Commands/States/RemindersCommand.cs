@@ -38,7 +38,7 @@ internal sealed class RemindersCommand : ShellCommand
             var reminder = ReminderRow.Decode(row.Key, row.Value);
             if ((arguments.Count > 0 && !arguments[0].Equals(reminder.GrainType))
                 || (arguments.Count > 1 && !arguments[1].Equals(reminder.GrainKey))) continue;
-            DateTime due = DueOf(reminder, now);
+            DateTime due = reminder.DueAfter(now);
             kept.Enqueue(new DueReminder(due, reminder, ProviderKeys.Describe(row.Key).Split('/')[2]), -due.Ticks);
             if (++count > limit) kept.Dequeue();
         }
@@ -51,14 +51,6 @@ internal sealed class RemindersCommand : ShellCommand
         }
         foreach (DueReminder one in next) context.Output.Line(one.Line);
         context.Output.Line(count > limit ? $"({limit} of {count} rows)" : $"({count} rows)");
-    }
-
-    private static DateTime DueOf(ReminderRow reminder, DateTime now)
-    {
-        (long late, long period) = ((now - reminder.StartAt).Ticks, reminder.Period.Ticks);
-        return late <= 0 || period <= 0
-            ? reminder.StartAt
-            : now.AddTicks(Math.Min(period - (late % period), (DateTime.MaxValue - now).Ticks));
     }
 
     private sealed record DueReminder(DateTime Due, ReminderRow Row, string Service)

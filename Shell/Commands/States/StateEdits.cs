@@ -1,4 +1,3 @@
-using System.Text;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -10,19 +9,15 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 {
     private const int MostStateBytes = 64 << 20;
 
-    /// <summary>Only a silo knows whether the states may move to their new keys.</summary>
-    public static StateRows RowsOf(ShellContext context, string service) =>
-        new(context.Store, service, () => Task.FromResult(false));
-
     public async Task PutAsync()
     {
         ReadOnlyMemory<byte> value = arguments.Option("file") is { } file
             ? await ValueFile.ReadAsync(context, file, token, MostStateBytes)
             : arguments[arguments.Count - 1].Bytes;
-        value = AsUtf8(value);
-        if (!StateViews.IsJson(value.Span))
+        value = JsonText.AsUtf8(value);
+        if (!JsonText.IsJson(value.Span))
             throw new ShellException("BadArgument", "the state is not JSON in UTF-8 or UTF-16; nothing was written");
-        if (value.Span.Trim(" \t\r\n"u8).SequenceEqual("null"u8))
+        if (JsonText.IsNull(value.Span))
             throw new ShellException("BadArgument", "a state cannot be null; state del clears it");
         await ChangeAsync(await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1)), value);
     }
@@ -39,15 +34,6 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
             await NamedBackup.ReadAsync(async () => await FindInAsync(await backups.OpenAsync(), filter));
         await ChangeAsync(WithId(address with { OldHash = null }), value);
     }
-
-    /// <summary>Editors and shells of Windows put a mark before the text, and some write UTF-16.</summary>
-    private static ReadOnlyMemory<byte> AsUtf8(ReadOnlyMemory<byte> text) => text.Span switch
-    {
-        [0xef, 0xbb, 0xbf, ..] => text[3..],
-        [0xff, 0xfe, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, text[2..].ToArray()),
-        [0xfe, 0xff, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, text[2..].ToArray()),
-        _ => text,
-    };
 
     private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(BackupFile backup, StateFilter filter)
     {
@@ -89,37 +75,14 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
     }
 
     private StateAddress WithId(StateAddress address) =>
-        address.IsShortened && ProviderKeys.Part(arguments[1].Bytes.Span) == address.Kind.Type
-        && ProviderKeys.Part(arguments[2].Bytes.Span) == address.Key
-            ? StateAddress.Of(address.Kind, arguments[1].Bytes.Span, arguments[2].Bytes.Span)
-            : address;
+        address.WithId(arguments[1].Bytes.Span, arguments[2].Bytes.Span);
 
     private async Task ChangeAsync(StateAddress address, ReadOnlyMemory<byte>? value)
     {
-        StateRows rows = RowsOf(context, address.Kind.Service);
-        await rows.Layout.RequireMovedAsync(token);
-        // The row may be unreadable, which is a reason to replace it.
-        VersionedValue? row = await context.Store.ReadAsync(address.RowKey, default, token);
-        var expected = new RecordVersion(
-            arguments.IfVersion ?? row?.Version ?? 0, row is not null && RecordHead.HasChunks(row.Value.Span));
-        RecordWrite? write = context.States is { } silos ? await silos.PutAsync(address, value, expected, token) : null;
-        try
-        {
-            // The empty row keeps the state from coming back from another provider while it moves in.
-            write ??= await rows.ChangeAsync(address, expected, new StateChange(value, StateFacts.None)
-            {
-                KeepsRow = true,
-                Require = change => change.RequireAbsent(address.Kind.MirrorsKey),
-            }, token);
-        }
-        catch (InvalidOperationException)
-        {
-            throw new ShellException("Refused", "the state has a unique index, and no running silo knows its class");
-        }
-        if (write.Value.Refusal is not null)
-            throw new ShellException("Refused", "the state is moving out, and no running silo knows its class");
-        if (write.Value.Applied) context.Output.Ok();
-        else if (context.Output.Json is { } json) json.Flag("ok", false).Number("version", write.Value.Version.Number);
-        else context.Output.Mismatch($"version={write.Value.Version.Number}");
+        RecordWrite write = await new HandEdits(context.Store, context.States)
+            .ChangeAsync(address, value, (version, _) => (arguments.IfVersion ?? version) == version, token);
+        if (write.Applied) context.Output.Ok();
+        else if (context.Output.Json is { } json) json.Flag("ok", false).Number("version", write.Version.Number);
+        else context.Output.Mismatch($"version={write.Version.Number}");
     }
 }

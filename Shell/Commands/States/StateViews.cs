@@ -1,6 +1,4 @@
 using System.Text;
-using System.Text.Json;
-using System.Text.Unicode;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -10,20 +8,6 @@ namespace Orleans.Raft.Shell;
 internal sealed class StateViews(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
     private readonly StateBrowser _states = new(context.Store);
-
-    public static bool IsJson(ReadOnlySpan<byte> value)
-    {
-        try
-        {
-            var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = int.MaxValue });
-            while (reader.Read()) continue;
-            return Utf8.IsValid(value);
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
 
     public async Task TypesAsync()
     {
@@ -77,18 +61,19 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
             .ListAsync(StateWords.FilterOf(arguments, hasKey: true, arguments.Count), keysOnly: true, token: token)
             .Select(row => row.Address).ToArrayAsync(token);
         StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
-            ? await StateEdits.RowsOf(context, kind.Service).ReadAsync(found[0], token)
+            ? await HandEdits.RowsOf(context.Store, kind.Service).ReadAsync(found[0], token)
             : null;
         if (context.Output.Json is { } json)
         {
             json.Number("version", record?.Version.Number ?? 0);
-            if (record?.Value is { } state && IsJson(state.Span)) json.Flag("found", true).Nested("state", state.Span);
+            if (record?.Value is { } state && JsonText.IsJson(state.Span))
+                json.Flag("found", true).Nested("state", state.Span);
             else json.Found(record?.Value);
             return;
         }
         if (arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
         if (record?.Value is not { } value) context.Output.Nil();
-        else if (!IsJson(value.Span)) context.Output.Line($"(binary, {value.Length} bytes)");
+        else if (!JsonText.IsJson(value.Span)) context.Output.Line($"(binary, {value.Length} bytes)");
         else
             foreach (string line in Encoding.UTF8.GetString(value.Span).Split('\n'))
                 context.Output.Text(line.TrimEnd('\r').Replace('\t', ' '));

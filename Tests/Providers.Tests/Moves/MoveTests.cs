@@ -93,7 +93,7 @@ public sealed class MoveTests
         await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft().AddStateExpiry<User>(user => user.Life));
         Assert.Equal(3, (await Move.CopyOutAsync(StateSource.Empty)).Copied);
 
-        Assert.Equal("OK", await RunAsync("state put user edited {\"Age\":2}"));
+        Assert.Equal("OK", await RunAsync(""" state put user edited "{\"Age\":2}" """));
         Assert.Equal("OK", await RunAsync("state del user deleted"));
         await User("expired").Write(new() { Life = TimeSpan.Zero });
         await Wait.UntilAsync(async () => await User("expired").Read() is null

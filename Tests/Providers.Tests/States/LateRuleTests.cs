@@ -83,7 +83,8 @@ public sealed class LateRuleTests
     private async Task<StateAddress> WriteAsync(string provider, string name, User user)
     {
         var grain = GrainId.Create("maker", "1");
-        await Silo.GetRequiredKeyedService<IGrainStorage>(provider).WriteStateAsync(name, grain, new GrainState<User>(user));
+        await Silo.GetRequiredKeyedService<IGrainStorage>(provider).WriteStateAsync(
+            name, grain, new GrainState<User>(user));
         return Silo.GetRequiredService<SiloStates>().AddressOf(provider, new StateRecord(grain, name));
     }
 }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Options;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -6,8 +5,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>Reads the cluster's status and administers it through any gateway that answers.</summary>
+/// <remarks>Silos compile this file too, and ask themselves.</remarks>
 internal sealed class ClusterAdministration(
-    IClusterClient cluster, ClusterConnection connection, IOptions<OrleansRaftClientOptions> options)
+    IGrainFactory cluster, IStoreConnection connection, TimeSpan statusTimeout, TimeSpan timeout)
     : IClusterAdministration
 {
     private const int MaxFailures = 3;
@@ -33,7 +33,7 @@ internal sealed class ClusterAdministration(
         {
             Task<ClusterViewMessage> call = cluster
                 .GetGrain<IRouterGrain>(Interlocked.Increment(ref _key) & (Routers - 1)).GetStatus();
-            await ((Task)call).WaitAsync(options.Value.StatusTimeout, cancellationToken)
+            await ((Task)call).WaitAsync(statusTimeout, cancellationToken)
                 .ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             cancellationToken.ThrowIfCancellationRequested();
@@ -59,7 +59,7 @@ internal sealed class ClusterAdministration(
 
     public Task<AdministrationAnswer> AdministerAsync(
         AdministrationRequest request, CancellationToken cancellationToken = default) =>
-        new AdministrationClient(connection, TimeProvider.System, options.Value.Client.Timeout)
+        new AdministrationClient(connection, TimeProvider.System, timeout)
             .AskAsync(request, cancellationToken);
 
     private static NodeView ToView(SiloViewMessage silo)

@@ -4,6 +4,7 @@ using Orleans.Raft.Grains.Interfaces;
 namespace Orleans.Raft.Client;
 
 /// <summary>Sends an operator's changes of states to the silos.</summary>
+/// <remarks>Silos compile this file too.</remarks>
 internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
 {
     private readonly RemoteStateCalls _calls = new(grains);
@@ -18,5 +19,13 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
     public async Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token) =>
         await _calls.Grain.Check(service, index, after, token) is var (rows, problems, next)
             ? new IndexCheck(rows, problems, next)
+            : null;
+
+    public async Task<IndexHits?> QueryAsync(
+        string service, IndexShape index, IndexSearch search, CancellationToken token) =>
+        await _calls.Grain.Find(service, index.Class, search.Value is { } value
+            ? IndexQuery.Of(index.Name, value, search.After)
+            : IndexQuery.Between(index.Name, search.First, search.Before, search.After), token) is var (states, next)
+            ? new IndexHits(states, next)
             : null;
 }

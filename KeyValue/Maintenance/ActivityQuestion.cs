@@ -1,0 +1,40 @@
+using System.ComponentModel;
+using System.Text;
+using System.Text.Json;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Asks a node for its <see cref="NodeActivity"/>. Any replica of the node answers.</summary>
+/// <param name="Span">0 for the last two minutes, 1 for the hour, 2 for the day.</param>
+/// <param name="Since">In milliseconds since 1970.</param>
+/// <param name="MostKeys">For each slice, of reads and of writes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ActivityQuestion(int Span, long Since, int MostKeys)
+{
+    public long SliceMilliseconds => ActivityLog.SliceMilliseconds[Span];
+
+    /// <summary>The node that a request asks for its activity; null for any other request.</summary>
+    public static NodeName? FindNode(in GroupRequest request) => request.Kind == RequestKind.Maintain
+        && MaintenanceRequest.Decode(request.Batch.Span)
+        is { Step: MaintenanceStep.Activity, After.Key: { IsEmpty: false } name }
+            ? new NodeName(Encoding.UTF8.GetString(name.Span))
+            : null;
+
+    /// <param name="group">Has a replica on the node.</param>
+    /// <returns>Null if the node does not answer, or runs an older version.</returns>
+    public async Task<NodeActivity?> AskAsync(KvClient client, NodeName node, GroupId group)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        await client.Connection.GetRoutesAsync();
+        GroupReply reply = await client.Connection.ExecuteAsync(
+            group, new MaintenanceRequest(MaintenanceStep.Activity, (ulong)Since)
+        {
+            After = new ChangedKey(Encoding.UTF8.GetBytes(node.Value), default),
+            Earlier = ((ulong)MostKeys << 8) | (byte)Span,
+        }.Encode());
+        return reply is { Status: GroupReplyStatus.Answered, Reason: null }
+            ? JsonSerializer.Deserialize(reply.Answers.Span, ActivityJson.Default.NodeActivity)
+            : null;
+    }
+}

@@ -1,0 +1,50 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>What a node remembers of the requests that it has answered, and of the groups that it has led.</summary>
+/// <param name="Slices">Oldest first. A slice without requests is left out.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record NodeActivity(IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events);
+
+/// <param name="Start">In milliseconds since 1970.</param>
+/// <param name="Milliseconds">How much of the slice has passed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ActivitySlice(long Start, long Milliseconds, OperationSample Reads, OperationSample Writes);
+
+/// <param name="Latencies">How many operations were answered within each step of a logarithmic scale.</param>
+/// <param name="Keys">The starts of the keys of some operations, each of which was as likely to be chosen.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record OperationSample(long Count, IReadOnlyList<long> Latencies, IReadOnlyList<byte[]> Keys)
+{
+    internal const int LatencySteps = 80;
+
+    private const double StepsPerDoubling = 4;
+    private const double LeastMicroseconds = 16;
+
+    /// <summary>The latency that a share of all operations stayed below, to within a tenth; null without any.</summary>
+    public static TimeSpan? Quantile(IReadOnlyList<OperationSample> samples, double share)
+    {
+        double left = share * samples.Sum(sample => sample.Count);
+        for (int step = 0; step < LatencySteps && left > 0; step++)
+        {
+            left -= samples.Sum(sample => sample.Latencies.ElementAtOrDefault(step));
+            if (left <= 0)
+                return TimeSpan.FromMicroseconds(LeastMicroseconds * Math.Pow(2, (step + 0.5) / StepsPerDoubling));
+        }
+        return null;
+    }
+
+    internal static int StepOf(TimeSpan latency) => (int)Math.Min(LatencySteps - 1,
+        StepsPerDoubling * Math.Log2(Math.Max(1, latency.TotalMicroseconds / LeastMicroseconds)));
+}
+
+/// <param name="Time">In milliseconds since 1970.</param>
+/// <param name="Kind"><c>election</c>, <c>split</c>, <c>merge</c> or <c>move</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record GroupEvent(long Time, string Kind, string Group, string Text);
+
+[JsonSerializable(typeof(NodeActivity))]
+[JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
+internal sealed partial class ActivityJson : JsonSerializerContext;

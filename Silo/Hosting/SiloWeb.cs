@@ -1,0 +1,54 @@
+using System.Net;
+using System.Net.Security;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+using Orleans.Raft.Web;
+
+namespace Orleans.Raft.Silo;
+
+/// <summary>Serves the page and the API with the TLS and the access rules of the silo's gateway.</summary>
+internal sealed class SiloWeb(AccessRules rules) : Gate
+{
+    /// <param name="endpoint">Is replaced by loopback if callers without a token or certificate could use data.</param>
+    public static Task<WebServer> StartAsync(IServiceProvider services, IPEndPoint endpoint)
+    {
+        var security = services.GetRequiredService<SiloSecurity>();
+        if (security.Rules.Everybody != Access.None && security.Tls is not { Clients: TlsPeer.Certified })
+            endpoint = new IPEndPoint(
+                IPAddress.IsLoopback(endpoint.Address) ? endpoint.Address : IPAddress.Loopback, endpoint.Port);
+        return WebServer.StartAsync(services, new SiloWeb(security.Rules), endpoint,
+            services.GetRequiredService<ILoggerFactory>(), listener =>
+            {
+                if (security.Tls is not { } tls) return;
+                listener.UseHttps(new TlsHandshakeCallbackOptions
+                {
+                    OnConnection = connection =>
+                    {
+                        TlsHandshake handshake = tls.Begin(tls.Clients);
+                        connection.Connection.Features.Set(handshake);
+                        return new(handshake.AsServer(new SslServerAuthenticationOptions()));
+                    },
+                });
+            });
+    }
+
+    protected override bool Identify(HttpContext context, Right right)
+    {
+        const string Scheme = "Bearer ";
+        Access byToken = (string?)context.Request.Headers.Authorization is { } header
+            && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            ? rules.OfToken(AccessRules.Hash(header[Scheme.Length..].Trim()))
+            : Access.None;
+        Access needed = right switch { Right.None => Access.None, Right.Admin => Access.Administration,
+            _ => Access.Data };
+        return byToken >= needed || rules.OfCertificate(context.Features.Get<TlsHandshake>()?.Peer) >= needed
+            ? byToken != Access.None
+            : throw new Refusal(byToken == Access.None ? 401 : 403, "AccessDenied",
+                $"This needs {(right == Right.Admin ? "an administrator's" : "a known")} token or certificate.");
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web.Tests;
+
+/// <summary>Reads and writes the states and keys of a shop, a few of them much more often than the others.</summary>
+internal sealed class Shop : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+    private readonly IKeyValueStore _store;
+    private readonly StateRows _states;
+    private readonly Task _running;
+
+    public Shop(IKeyValueStore store, int callers)
+    {
+        (_store, _states) = (store, new StateRows(store, "shop", () => Task.FromResult(true)));
+        _running = Task.WhenAll(
+            Enumerable.Range(0, callers).Select(seed => Task.Run(() => RunAsync(new Random(seed)))));
+    }
+
+    public static StateAddress AddressOf(string type, string key) => new(new("shop", "Default", type, "state"), key);
+
+    public async Task WriteAsync(StateAddress state, string json) => await _states.ChangeAsync(state,
+        (await _states.ReadAsync(state, default))?.Version ?? default,
+        new StateChange(Encoding.UTF8.GetBytes(json), StateFacts.None), default);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _running;
+        _stop.Dispose();
+    }
+
+    private async Task RunAsync(Random random)
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            int number = (int)(Math.Pow(random.NextDouble(), 4) * 2000);
+            try
+            {
+                await (random.Next(10) switch
+                {
+                    < 2 => WriteAsync(AddressOf("cart", $"user-{number}"), $$"""{"Items":{{number % 7}}}"""),
+                    < 3 => WriteAsync(AddressOf("product", $"sku-{number / 10}"), $$"""{"Stock":{{number}}}"""),
+                    < 4 => _store.PutAsync($"sessions/{random.Next(5000):0000}", "open"),
+                    < 5 => _store.PutAsync($"Orders/{Environment.TickCount64 / 100}", "placed"),
+                    _ => _store.GetAsync(AddressOf("product", $"sku-{number / 10}").RowKey),
+                });
+            }
+            catch (OutcomeUnknownException)
+            {
+                // The test kills nodes, and does not look at these rows.
+            }
+        }
+    }
+}

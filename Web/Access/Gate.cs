@@ -1,0 +1,55 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Decides whether a request may be served.</summary>
+internal abstract class Gate
+{
+    /// <summary>The names, beside IP addresses and localhost, that are known to lead to this server.</summary>
+    protected virtual IEnumerable<string> Hosts => [];
+
+    /// <summary>The policy that ASP.NET Core must check before <see cref="Admit"/>; null for none.</summary>
+    public virtual string? PolicyOf(Right right) => null;
+
+    /// <exception cref="Refusal">The request may not be served.</exception>
+    public void Admit(HttpContext context, Right right)
+    {
+        // A link on another site may lead to the page, whose files hold no data.
+        if (right != Right.None && IsFromAnotherSite(context.Request))
+            throw new Refusal(403, "AccessDenied", "Requests that another site makes through a browser are refused.");
+        bool isIdentified = Identify(context, right);
+        // Another site can point its own name at this server. It then has no credentials here, and no certificate.
+        if (right == Right.None || isIdentified || context.Features.Get<ITlsConnectionFeature>() is not null) return;
+        if (!IsOwn(context.Request.Host.Host)
+            || context.Request.Headers["X-Original-Host"].Any(host => !IsOwn(new HostString(host).Host)))
+        {
+            throw new Refusal(403, "AccessDenied", "Anonymous callers must use HTTPS, an IP address, localhost or "
+                + $"a name in {nameof(OrleansRaftWebOptions.Hosts)}.");
+        }
+    }
+
+    /// <returns>Whether the caller has shown credentials.</returns>
+    /// <exception cref="Refusal">The caller lacks the right.</exception>
+    protected abstract bool Identify(HttpContext context, Right right);
+
+    private bool IsFromAnotherSite(HttpRequest request)
+    {
+        // Browsers send this header only over HTTPS and to loopback.
+        if ((string?)request.Headers["Sec-Fetch-Site"] is { } site) return site is not ("same-origin" or "none");
+        if ((string?)request.Headers.Origin is not { } text) return false;
+        return !Uri.TryCreate(text, UriKind.Absolute, out Uri? origin)
+            || !(origin.Authority.Equals(request.Host.Value, StringComparison.OrdinalIgnoreCase)
+                || (origin.IsDefaultPort && Hosts.Contains(origin.Host, StringComparer.OrdinalIgnoreCase)));
+    }
+
+    private bool IsOwn(string host) => IPAddress.TryParse(host, out _)
+        || Hosts.Append("localhost").Contains(host, StringComparer.OrdinalIgnoreCase);
+}
+
+/// <summary>Admits everybody who reaches a port that is open on loopback alone.</summary>
+internal sealed class OpenGate : Gate
+{
+    protected override bool Identify(HttpContext context, Right right) => false;
+}

@@ -1,0 +1,172 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Changes the cluster. Each action can first say what it would do.</summary>
+internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
+{
+    public IEnumerable<Route> All =>
+    [
+        Of<SplitBody>("split", "Splits a group, so that a new one begins at the key.", Split),
+        Of<MergeBody>("merge", "Merges two neighbouring groups.", Merge),
+        Of<MoveBody>("move", "Moves a group's replica to another node.", Move),
+        Of<NodeBody>("drain", "Moves all replicas off a node.", (body, cluster) => Drain(body, cluster, undo: false)),
+        Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
+        Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
+        .. backend.Faults is { } faults ? OfFaults(faults) : [],
+    ];
+
+    private static GroupId GroupOf(string text) =>
+        uint.TryParse(text.AsSpan().TrimStart('g'), NumberStyles.None, null, out uint number)
+            ? new GroupId(number)
+            : throw Refusal.BadArgument($"'{text}' is not a group, such as g1.");
+
+    private static NodeName NodeOf(string name, ClusterPicture cluster) =>
+        cluster.Status.Nodes.FirstOrDefault(node => node.Node.Value == name)?.Node
+        ?? throw Refusal.NotFound($"There is no node '{name}'.");
+
+    private static string SizeOf(GroupId group, ClusterPicture cluster) =>
+        cluster.Groups?.FirstOrDefault(one => one.Descriptor.Group == group) is { } known
+            ? string.Create(CultureInfo.InvariantCulture, $"{group} ({known.Keys:N0} keys, {known.Bytes / 1e6:N1} MB)")
+            : $"{group}";
+
+    /// <summary>What follows for the groups if a node stops taking part.</summary>
+    private static string Without(NodeName node, ClusterPicture cluster)
+    {
+        int lost = cluster.Status.Members.Count(group => group.Descriptor.Group != GroupId.Meta
+            && 2 * group.Replicas.Count(replica => replica.Node != node && replica.Role is "leader" or "follower")
+            <= group.Descriptor.Replicas.Count);
+        return lost > 0
+            ? $"{lost} groups are then without a majority, and serve nothing until a node returns. No data is lost."
+            : $"It leads {cluster.Status.Groups.Count(group => group.Leader == node)} of {cluster.Status.Groups.Count} "
+                + "groups. The others elect new leaders, and no acknowledged write is lost.";
+    }
+
+    private static Plan Simple(string text, Func<CancellationToken, Task> run) => new(text, async (_, token) =>
+    {
+        await run(token);
+        return new Outcome("done", "Done.");
+    });
+
+    private Route[] OfFaults(IFaultControl faults)
+    {
+        return
+        [
+            OfNode("kill", "Crashes a node.", (node, cluster) => Simple(
+                $"{node} crashes, without a flush. {Without(node, cluster)}", token => faults.KillAsync(node, token))),
+            OfNode("isolate", "Cuts a node off from the others.", (node, cluster) => Simple(
+                $"{node} runs on, but reaches no other node. {Without(node, cluster)}",
+                token => faults.IsolateAsync(node, token))),
+            OfNode("start", "Starts a node that was killed.", (node, _) => Simple(
+                $"{node} starts with its data, and catches up.", token => faults.StartAsync(node, token))),
+            Of<EmptyBody>("heal", "Ends every isolation.",
+                (_, _) => Simple("All nodes reach each other again, and catch up.", faults.HealAsync)),
+        ];
+
+        Route OfNode(string name, string summary, Func<NodeName, ClusterPicture, Plan> plan) =>
+            Of<NodeBody>(name, summary, (body, cluster) => plan(NodeOf(body.Node, cluster), cluster));
+    }
+
+    private Route Of<T>(string name, string summary, Func<T, ClusterPicture, Plan> makePlan) =>
+        new("POST", $"/v1/actions/{name}", Right.Admin, summary, async call =>
+        {
+            Plan plan = makePlan(await call.ReadJsonAsync<T>(), await watch.GetAsync(call.Token));
+            Outcome outcome = new("planned", plan.Text);
+            if (!call.Flag("dryRun")) outcome = await plan.RunAsync(call.Flag("repeat"), call.Token);
+            if (outcome.Status == "done") watch.Forget();
+            if (outcome.Status is "under-way" or "requested") call.Response.StatusCode = StatusCodes.Status202Accepted;
+            await call.AnswerAsync(outcome);
+        })
+        {
+            Query =
+            [
+                new("dryRun", "Whether only to say what would be done.", "boolean"),
+                new("repeat",
+                    "Set this to follow an action that is under way, or whose outcome is unknown.", "boolean"),
+            ],
+            Body = typeof(T),
+            Answer = typeof(Outcome),
+        };
+
+    private Plan Split(SplitBody body, ClusterPicture cluster)
+    {
+        byte[] key = Wire.Bytes("key", body.Key, body.KeyBase64) is [_, ..] given
+            ? given
+            : throw Refusal.BadArgument("A split needs the first key of the new group.");
+        GroupStatus? owner = cluster.Status.Groups.FirstOrDefault(g => new KeyRange(g.Start, g.End).Contains(key));
+        bool isBoundary = owner is null || owner.Start.Span.SequenceEqual(key);
+        if (!isBoundary && body.Group is { } meant && GroupOf(meant) != owner!.Group)
+            throw new Refusal(409, "Refused", $"This key belongs to {owner.Group}, not to {GroupOf(meant)}.");
+        return ByController(isBoundary
+            ? "A group begins at this key already, so nothing changes."
+            : $"{SizeOf(owner!.Group, cluster)} keeps the keys before this one, and a new group on the same nodes gets "
+                + "the rest. Requests go on meanwhile.", new SplitRequest(key));
+    }
+
+    private Plan Merge(MergeBody body, ClusterPicture cluster) => ByController(
+        $"{SizeOf(GroupOf(body.Left), cluster)} and {SizeOf(GroupOf(body.Right), cluster)} become one group, and the "
+        + "larger one stays. Writes to the smaller one wait meanwhile.",
+        new MergeGroupsRequest(GroupOf(body.Left), GroupOf(body.Right)));
+
+    private Plan Move(MoveBody body, ClusterPicture cluster) => ByController(
+        $"{SizeOf(GroupOf(body.Group), cluster)} is copied to {body.To}. Once that replica votes, the one on "
+        + $"{body.From} is deleted. Requests go on meanwhile.",
+        new MoveReplicaRequest(GroupOf(body.Group), NodeOf(body.From, cluster), NodeOf(body.To, cluster)));
+
+    private Plan Drain(NodeBody body, ClusterPicture cluster, bool undo)
+    {
+        NodeName node = NodeOf(body.Node, cluster);
+        return ByController(undo
+            ? $"{node} may get replicas again."
+            : $"The {cluster.Status.Replicas.Count(replica => replica.Node == node)} replicas of {node} move to other "
+                + "nodes, which must have room for them. It stays in the cluster, and gets no new ones.",
+            new DrainNodeRequest(node, undo));
+    }
+
+    private Plan BackUp(ClusterPicture cluster) => !(backend.Backups?.IsScheduled ?? cluster.Backups is not null)
+        ? throw new Refusal(409, "Refused", "No backups are scheduled. Set OrleansRaft:Backup:To, or use /v1/backup.")
+        : new Plan(
+        $"A silo writes a backup to {cluster.Backups?.Place ?? "the usual place"}, and reads it back. Writes "
+            + "pause for a moment at its start.", async (_, token) =>
+        {
+            await BackupRecords.Wish.WriteAsync(backend.Store, new BackupWish(Guid.NewGuid()), token);
+            return new Outcome("requested", "A silo begins the backup within ten seconds.");
+        });
+
+    private Plan ByController(string text, AdministrationRequest request) => new(text, async (repeats, token) =>
+    {
+        try
+        {
+            AdministrationAnswer answer =
+                await backend.Administration.AdministerAsync(request with { IsRepeat = repeats }, token);
+            return answer.Status == AdministrationStatus.Refused
+                ? throw new AdministrationRefusedException(answer.Text)
+                : new Outcome(answer.Status == AdministrationStatus.Done ? "done" : "under-way", answer.Text);
+        }
+        catch (UnavailableException failure)
+        {
+            // The controller may have taken the request without answering.
+            throw new OutcomeUnknownException(failure.Message, failure);
+        }
+    });
+
+    private sealed record Plan(string Text, Func<bool, CancellationToken, Task<Outcome>> RunAsync);
+
+    /// <param name="Status"><c>planned</c>, <c>requested</c>, <c>under-way</c> or <c>done</c>.</param>
+    private sealed record Outcome(string Status, string Text);
+
+    /// <param name="Group">If given, the key must be one of its keys.</param>
+    private sealed record SplitBody(string? Key = null, string? KeyBase64 = null, string? Group = null);
+
+    private sealed record MergeBody(string Left, string Right);
+
+    private sealed record MoveBody(string Group, string From, string To);
+
+    private sealed record NodeBody(string Node);
+
+    private sealed record EmptyBody;
+}

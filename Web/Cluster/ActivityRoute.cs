@@ -1,0 +1,84 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Adds up what the nodes remember of their load, and of the changes of their groups.</summary>
+internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
+{
+    /// <summary>The nodes together send about so many keys of reads, and of writes, for each slice of time.</summary>
+    private const int KeysPerSlice = 384;
+
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(2);
+
+    public Route Route => Route.Get("/v1/activity",
+        "Gives load and latency in slices of time, and the latest elections, splits, merges and moves.", ReadAsync,
+        new Parameter("span", "`minutes` (default), `hour` or `day`. Each has 60 slices."),
+        new("since", "Leaves out slices and events before this time, in milliseconds since 1970.", "integer"),
+        new("keys", "Whether to add a sample of the keys, cut to their first 160 bytes.", "boolean"));
+
+    private static Load Add(OperationSample[] parts, double seconds)
+    {
+        long count = parts.Sum(part => part.Count);
+        return new Load(count / seconds, OperationSample.Quantile(parts, 0.5)?.TotalMilliseconds,
+            OperationSample.Quantile(parts, 0.99)?.TotalMilliseconds,
+            [.. parts.SelectMany(part => part.Keys.Select(key => (Key: Convert.ToBase64String(key),
+                    Share: (double)part.Count / part.Keys.Count / seconds)))
+                .GroupBy(
+                one => one.Key, (key, same) => (Bytes: Convert.FromBase64String(key), Sum: same.Sum(s => s.Share)))
+                .Select(one => new KeyLoad(Math.Round(one.Sum, 4), Wire.Text(one.Bytes), Wire.Base64(one.Bytes)))]);
+    }
+
+    private async Task<ActivityRow> ReadAsync(Call call)
+    {
+        int span = Array.IndexOf(["minutes", "hour", "day"], call.Text("span") ?? "minutes");
+        if (span < 0) throw Refusal.BadArgument("span must be minutes, hour or day.");
+        ClusterStatus status = (await watch.GetAsync(call.Token)).Status;
+        NodeName[] up = [.. status.Nodes.Where(node => node.IsUp).Select(node => node.Node)];
+        var question = new ActivityQuestion(span, call.Number("since", 0, long.MaxValue) ?? 0,
+            call.Flag("keys") ? Math.Max(16, KeysPerSlice / Math.Max(1, up.Length)) : 0);
+        (NodeName Node, NodeActivity? Told)[] answers =
+            await Task.WhenAll(up.Select(async node => (node, await AskAsync(node, status, question, call.Token))));
+        NodeActivity[] told = [.. answers.Select(answer => answer.Told).OfType<NodeActivity>()];
+        long width = question.SliceMilliseconds;
+        return new ActivityRow(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), width,
+            [.. told.SelectMany(node => node.Slices).GroupBy(slice => slice.Start)
+                .OrderBy(same => same.Key).Select(same =>
+            {
+                // The last slice of an hour or a day is still filling.
+                double seconds = same.Max(slice => slice.Milliseconds) / 1000.0;
+                return new SliceRow(same.Key, Add([.. same.Select(slice => slice.Reads)], seconds),
+                    Add([.. same.Select(slice => slice.Writes)], seconds));
+            })],
+            [.. told.SelectMany(node => node.Events).OrderBy(one => one.Time)],
+            [.. answers.Where(answer => answer.Told is null).Select(answer => answer.Node.Value)]);
+    }
+
+    private async Task<NodeActivity?> AskAsync(
+        NodeName node, ClusterStatus status, ActivityQuestion question, CancellationToken token)
+    {
+        // Any replica answers for its node. The meta group comes first, and is awake anyway.
+        if (status.Members.FirstOrDefault(group => group.Replicas.Any(
+            replica => replica.Node == node && replica.Role is not ("failed" or "starting"))) is not { } any)
+            return new NodeActivity([], []);
+        try
+        {
+            return await question.AskAsync(backend.Client, node, any.Descriptor.Group).WaitAsync(NodeTimeout, token);
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    /// <param name="Missing">The nodes that are up and have not answered, such as those of an older version.</param>
+    private sealed record ActivityRow(
+        long Time, long SliceMilliseconds, SliceRow[] Slices, GroupEvent[] Events, string[] Missing);
+
+    private sealed record SliceRow(long Start, Load Reads, Load Writes);
+
+    private sealed record Load(
+        double PerSecond, double? P50Milliseconds = null, double? P99Milliseconds = null, KeyLoad[]? Keys = null);
+
+    private sealed record KeyLoad(double PerSecond, string? Key = null, string? KeyBase64 = null);
+}

@@ -1,0 +1,76 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>The worst thing about the cluster, and what to do about it, in one sentence.</summary>
+/// <param name="Level"><c>good</c>, <c>warning</c> or <c>failure</c>.</param>
+internal sealed record Verdict(string Level, string Text)
+{
+    private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(7);
+
+    /// <param name="backupProblem">Why backups are overdue or fail, if this process knows.</param>
+    public static Verdict Of(ClusterPicture cluster, string? backupProblem, DateTimeOffset now)
+    {
+        ClusterStatus status = cluster.Status;
+        HashSet<NodeName> needed =
+            [.. status.Members.SelectMany(group => group.Descriptor.Replicas).Select(r => r.Node)];
+        NodeName[] down = [.. status.Nodes.Where(node => !node.IsUp && needed.Contains(node.Node)).Select(n => n.Node)];
+        if (status.Groups.Count(group => group.Leader is null) is > 0 and var leaderless)
+        {
+            return new("failure", $"{leaderless} of {Count(status.Groups.Count, "group")} cannot serve for lack of a "
+                + (down.Length > 0
+                    ? $"leader: start {List(down)}, or use kv recover if the data there is lost."
+                    : "leader: if that lasts more than a few seconds, check the network between the silos."));
+        }
+        if (status.Nodes.FirstOrDefault(node => node is { IsUp: true, Problem: not null }) is { } troubled)
+            return new("failure", $"{troubled.Node} needs your help: {troubled.Problem!.TrimEnd('.')}.");
+        return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
+            ? new("warning", warning)
+            : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "
+                + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader.");
+    }
+
+    private static string? WarningOfReplicas(ClusterPicture cluster, NodeName[] down)
+    {
+        if (down.Length > 0)
+        {
+            return $"{List(down)} {(down.Length == 1 ? "is" : "are")} down, and all keys are still served: start "
+                + $"{(down.Length == 1 ? "it" : "them")} again, or add a silo to take the replicas.";
+        }
+        if (cluster.Status.Replicas.FirstOrDefault(replica => replica.Role == "failed") is { } failed)
+            return $"The replica of {failed.Group} on {failed.Node} has failed ({failed.Reason}): restart that silo.";
+        if (cluster.Nodes is null)
+            return "The controller does not answer, so nothing is repaired: check the silos that hold g0.";
+        if (cluster.Nodes.FirstOrDefault(node => node is { State: NodeState.Suspect or NodeState.Gone, Replicas: > 0 })
+            is { } silent)
+            return $"{silent.Name} does not reach the others, and all keys are still served: check its network.";
+        int[] copies = [.. cluster.Status.Members.Where(group => group.Descriptor.Group != GroupId.Meta).Select(group =>
+            group.Descriptor.Replicas.Count(replica => replica.Role != ReplicaRole.Learner))];
+        return copies.Count(count => count < FormationPlan.ReplicationFactor) is > 0 and var few
+            ? $"{few} of {Count(copies.Length, "group")} would not survive the loss of a silo: run three silos or more."
+            : null;
+    }
+
+    private static string? WarningOfUpkeep(ClusterPicture cluster, string? backupProblem, DateTimeOffset now)
+    {
+        if ((backupProblem ?? cluster.Backups?.Failure?.Message) is { } problem)
+            return $"Check the place of the backups: {problem.TrimEnd('.')}.";
+        foreach (NodeStatus node in cluster.Status.Nodes)
+        {
+            if (node.Health?.CertificateEnd is { } end && end - now < CertificateWarning)
+                return $"The certificate of {node.Node} ends on {end.UtcDateTime:yyyy-MM-dd}: replace its files.";
+            if (node.Health?.Notice is { } notice) return $"Look at {node.Node}: {notice.TrimEnd('.')}.";
+        }
+        return null;
+    }
+
+    private static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
+
+    private static string List(NodeName[] nodes) => nodes switch
+    {
+        [var one] => $"{one}",
+        { Length: <= 4 } => $"{string.Join(", ", nodes[..^1])} and {nodes[^1]}",
+        _ => $"{string.Join(", ", nodes[..3])} and {nodes.Length - 3} more",
+    };
+}

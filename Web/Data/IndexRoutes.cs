@@ -1,0 +1,100 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Lists the indexes of states, and has a silo query them.</summary>
+internal sealed class IndexRoutes(Backend backend)
+{
+    private const string Values = "JSON: a string, number or boolean, an array for a tuple, or an object with one "
+        + "member `date`, `time` or `guid`.";
+
+    public Route[] All =>
+    [
+        Route.Get("/v1/indexes", "Lists the indexes.", ListAsync),
+        Route.Get("/v1/query", "Finds states by an index, in the order of its values.", QueryAsync,
+            new("index", "The index's name."), new("class", "The states' class, if several indexes have the name."),
+            new("service", "The service id."), new("equals", $"The value, or the start of a tuple. {Values}"),
+            new("from", "The least value."), new("before", "The first value that is left out."),
+            Parameter.Limit, Parameter.After),
+    ];
+
+    /// <summary>Turns JSON into the .NET value that an index would hold for it.</summary>
+    public static object? ValueOf(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Null => null,
+        JsonValueKind.True or JsonValueKind.False => json.GetBoolean(),
+        JsonValueKind.String => json.GetString(),
+        JsonValueKind.Number => json.GetRawText().AsSpan().ContainsAny('e', 'E') || !json.TryGetDecimal(
+            out decimal exact)
+            ? json.GetDouble()
+            : (object)exact,
+        JsonValueKind.Array when json.GetArrayLength() > 0 => new Items([.. json.EnumerateArray().Select(ValueOf)]),
+        JsonValueKind.Object when json.EnumerateObject().ToArray() is [var only] => only.Name switch
+        {
+            "date" => only.Value.GetDateTime() is { Kind: not DateTimeKind.Local } plain
+                ? plain
+                : only.Value.GetDateTimeOffset().UtcDateTime,
+            "time" => only.Value.Deserialize<TimeSpan>(),
+            "guid" => only.Value.GetGuid(),
+            _ => throw new FormatException(),
+        },
+        _ => throw new FormatException(),
+    };
+
+    public static object? Parse(string name, byte[]? json)
+    {
+        try
+        {
+            return json is null ? null : ValueOf(JsonElement.Parse(json, new() { MaxDepth = Limits.JsonDepth }))
+                ?? throw new FormatException();
+        }
+        catch (Exception failure) when (failure is JsonException or FormatException or InvalidOperationException)
+        {
+            throw Refusal.BadArgument($"{name} must be {Values} A string needs its quotes.");
+        }
+    }
+
+    private async Task<Paged<IndexRow>> ListAsync(Call call) =>
+        new(await IndexCatalogRow.ListAsync(backend.Store, call.Token).Select(one => new IndexRow(
+            one.Index.Shape.Name, one.Index.Shape.Class, StateRow.NameOf(one.Service), one.Index.Shape.IsUnique,
+            one.Index.Stage.ToString().ToLowerInvariant(), one.Index.Visited, one.Index.Problems))
+            .ToListAsync(call.Token));
+
+    private async Task<Paged<StateRow>> QueryAsync(Call call)
+    {
+        var search = new IndexSearch(Parse("equals", call.Bytes("equals")), Parse("from", call.Bytes("from")),
+            Parse("before", call.Bytes("before")), call.Text("after"));
+        if (search is { Value: not null } and ({ First: not null } or { Before: not null }))
+            throw Refusal.BadArgument("Give equals, or from and before, not both.");
+        (string Service, IndexShape Shape)[] named = await IndexCatalogRow.ListAsync(backend.Store, call.Token)
+            .Select(one => (one.Service, one.Index.Shape))
+            .Where(one => one.Shape.Name == call.Text("index")
+            && (call.Text("class") ?? one.Shape.Class) == one.Shape.Class
+                && (call.Text("service") is not { } service || ProviderKeys.PartOrSelf(service) == one.Service))
+            .DistinctBy(one => (one.Service, one.Shape.Class)).ToArrayAsync(call.Token);
+        if (named.Length == 0) throw Refusal.NotFound("There is no such index. /v1/indexes lists them.");
+        if (named.Length > 1)
+            throw Refusal.BadArgument("Several indexes have this name. Give the class or service too.");
+
+        int limit = call.Limit;
+        IndexHits hits = (backend.States is { } silos
+            ? await silos.QueryAsync(named[0].Service, named[0].Shape, search, call.Token)
+            : null) ?? throw new Refusal(409, "Refused", "This needs a running silo that has the index.");
+        List<StateRow> rows = [];
+        foreach ((byte[] key, _) in hits.States.Take(limit))
+            rows.Add(await StateRow.OfAsync(StateAddress.Parse(key)!, new StateBrowser(backend.Store), call.Token));
+        return new Paged<StateRow>(rows, hits.States.Length > limit ? hits.States[limit - 1].Place : hits.Next);
+    }
+
+    private sealed record IndexRow(
+        string Name, string Class, string Service, bool Unique, string Stage, long Visited, string[] Problems);
+
+    private sealed class Items(object?[] items) : ITuple
+    {
+        public int Length => items.Length;
+
+        public object? this[int index] => items[index];
+    }
+}

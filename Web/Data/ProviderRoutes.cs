@@ -1,0 +1,57 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Shows what the other providers keep: reminders, streams and locks.</summary>
+internal sealed class ProviderRoutes(Backend backend)
+{
+    public Route[] All =>
+    [
+        Route.Get("/v1/reminders", "Lists reminders, in no useful order.", RemindersAsync, Parameter.Limit,
+            Parameter.After),
+        Route.Get("/v1/streams", "Lists the queues of streams, with their lag.", QueuesAsync),
+        Route.Get("/v1/dead-letters", "Lists the first events that subscribers have kept refusing.", DeadLettersAsync,
+            Parameter.Limit, new("provider", "The stream provider's name.")),
+        Route.Get("/v1/locks", "Lists the locks that are held.", call => HeldAsync(call, "locks"),
+            Parameter.Limit, Parameter.After),
+        Route.Get("/v1/leaders", "Lists the elections that have a leader.", call => HeldAsync(call, "leaders"),
+            Parameter.Limit, Parameter.After),
+    ];
+
+    private static string PartOf(KeyValueEntry row, int position) =>
+        StateRow.NameOf(ProviderKeys.Describe(row.Key).Split('/').ElementAtOrDefault(position) ?? "");
+
+    private IAsyncEnumerable<KeyValueEntry> ScanAsync(Call call, string folder) => backend.Store.ScanAsync(
+        KeyRange.Prefix(ProviderKeys.Prefix(folder)), call.After, new ScanOptions(Limit: call.Limit + 1), call.Token);
+
+    private Task<Paged<Reminder>> RemindersAsync(Call call) => call.PageAsync(ScanAsync(call, "reminders").Select(row =>
+    {
+        var stored = ReminderRow.Decode(row.Key, row.Value);
+        return (row.Key, row.Value.Length, new Reminder(stored.Name, PartOf(row, 2),
+            DateTime.SpecifyKind(stored.DueAfter(DateTime.UtcNow), DateTimeKind.Utc), stored.Period.TotalSeconds,
+            Wire.Text(stored.GrainType), Wire.Base64(stored.GrainType), Wire.Text(stored.GrainKey),
+            Wire.Base64(stored.GrainKey)));
+    }));
+
+    private async Task<Paged<StreamQueue>> QueuesAsync(Call call) =>
+        new(await new StreamInspector(backend.Store).GetQueuesAsync(call.Token).Select(queue => new StreamQueue(
+            queue.Service, queue.Provider, queue.Queue, queue.Silo, queue.Lag.TotalSeconds, queue.RowsBehind,
+            queue.RetainedBytes, queue.DeadLetters, queue.Losses)).ToListAsync(call.Token));
+
+    private async Task<Paged<DeadLetter>> DeadLettersAsync(Call call) => new(await new StreamInspector(backend.Store)
+        .GetDeadLettersAsync(call.Text("provider"), call.Token).Take(call.Limit).ToListAsync(call.Token));
+
+    private Task<Paged<Held>> HeldAsync(Call call, string folder) =>
+        call.PageAsync(ScanAsync(call, folder).Select(row =>
+        (row.Key, row.Value.Length,
+            new Held(PartOf(row, 2), PartOf(row, 3), LockClaim.HolderOf(new VersionedValue(row.Value, 0))))));
+
+    private sealed record Reminder(string Name, string Service, DateTime Due, double PeriodSeconds,
+        string? Type = null, string? TypeBase64 = null, string? Key = null, string? KeyBase64 = null);
+
+    private sealed record StreamQueue(string Service, string Provider, int Number, string Silo, double LagSeconds,
+        long Behind, long Bytes, long DeadLetters, long Losses);
+
+    private sealed record Held(string Instance, string Name, string Holder);
+}

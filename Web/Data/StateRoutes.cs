@@ -1,0 +1,147 @@
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Lists, shows and changes grain states, without knowing their classes.</summary>
+internal sealed class StateRoutes(Backend backend)
+{
+    private const string Path = "/v1/state";
+
+    private static readonly Parameter[] OfKind =
+    [
+        .. Parameter.Bytes("type", "The grain's type."), new("name", "The state's name, if the type has several."),
+        new("provider", "The grain storage's name."), new("service", "The service id."),
+    ];
+
+    private static readonly Parameter[] OfState = [.. OfKind, .. Parameter.Bytes("key", "The grain's key.")];
+    private static readonly Parameter[] Conditions = [Parameter.IfMatch, Parameter.IfNoneMatch];
+
+    public Route[] All =>
+    [
+        Route.Get("/v1/state-types", "Lists each grain type and state name.", TypesAsync),
+        Route.Get("/v1/states", "Lists the states of a grain type.", ListAsync,
+            [.. OfKind, Parameter.Limit, Parameter.After]),
+        new("GET", Path, Right.Read, "Reads a state. One that is not JSON comes as bytes.", GetAsync)
+        {
+            Query = OfState, Headers = Conditions, Answer = "application/json",
+        },
+        new("PUT", Path, Right.Write, "Replaces a state, and updates its indexes.", PutAsync)
+        {
+            Query = OfState, Headers = Conditions, Body = "application/json",
+        },
+        new("DELETE", Path, Right.Write, "Clears a state.", call => ChangeAsync(call, value: null))
+        {
+            Query = OfState, Headers = Conditions,
+        },
+    ];
+
+    private StateBrowser States => new(backend.Store);
+
+    private static StateFilter FilterOf(Call call, bool hasKey)
+    {
+        return new StateFilter(NameOf("service"), NameOf("provider"), IdOf("type"), NameOf("name"),
+            hasKey ? IdOf("key") : null);
+
+        string? NameOf(string name) => call.Text(name) is { } text ? ProviderKeys.PartOrSelf(text) : null;
+
+        string IdOf(string name) => ProviderKeys.PartOrSelf(
+            Encoding.Latin1.GetString(call.Bytes(name) ?? throw Refusal.BadArgument($"This needs the {name}.")));
+    }
+
+    private static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
+    {
+        [] => null,
+        [var only] => only,
+        _ => throw Refusal.BadArgument("This fits several states. Give the name, provider or service too."),
+    };
+
+    private async Task<Paged<StateRow>> TypesAsync(Call call) =>
+        new(await States.KindsAsync(new StateFilter(), call.Token).Take(10 * Limits.PageRows)
+            .Select(kind => StateRow.Of(kind)).ToListAsync(call.Token));
+
+    private Task<Paged<StateRow>> ListAsync(Call call) => call.PageAsync(
+        States.ListAsync(FilterOf(call, hasKey: false), keysOnly: false, call.After, call.Token)
+            .Select(found => (found.Address, found.Row.Key, Head: RecordHead.Decode(found.Row.Key, found.Row.Value)))
+            .Where(found => found.Head is not (null, null))
+            .Select(async (found, token) => (found.Key, 0, await StateRow.OfAsync(found.Address, States, token) with
+            {
+                Bytes = found.Head.Value?.Length ?? found.Head.Chunks!.ValueBytes,
+            })));
+
+    private ValueTask<StateAddress[]> FindAsync(Call call) =>
+        States.ListAsync(FilterOf(call, hasKey: true), keysOnly: true, token: call.Token)
+            .Select(row => row.Address).ToArrayAsync(call.Token);
+
+    private async Task GetAsync(Call call)
+    {
+        var conditions = new Preconditions(call.Request);
+        StateAddress[] found = await FindAsync(call);
+        if (Only(found.Select(address => address.Kind)) is not { } kind
+            || await HandEdits.RowsOf(backend.Store, kind.Service).ReadAsync(found[0], call.Token)
+                is not { Value: { } value } state)
+            throw Refusal.NotFound("There is no such state.");
+        if (conditions.IsNotModified(call.Response, state.Version.Number)) return;
+        await call.AnswerStoredAsync(
+            value, JsonText.IsJson(value.Span) ? "application/json" : "application/octet-stream");
+    }
+
+    private async Task PutAsync(Call call)
+    {
+        ReadOnlyMemory<byte> value = JsonText.AsUtf8(await call.ReadBodyAsync(Limits.StateBytes));
+        if (!JsonText.IsJson(value.Span, Limits.StateDepth) || JsonText.IsNull(value.Span))
+            throw Refusal.BadArgument($"A state is JSON of at most {Limits.StateDepth} levels, and not null.");
+        await ChangeAsync(call, value);
+    }
+
+    private async Task ChangeAsync(Call call, ReadOnlyMemory<byte>? value)
+    {
+        var conditions = new Preconditions(call.Request);
+        StateFilter filter = FilterOf(call, hasKey: true);
+        StateKind kind = Only((await FindAsync(call)).Select(address => address.Kind))
+            ?? Only(await States.KindsAsync(filter, call.Token).ToListAsync(call.Token))
+            ?? throw Refusal.NotFound("No grain has such a state. /v1/state-types lists them.");
+        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(
+            new StateAddress(kind, filter.Key!).WithId(call.Bytes("type"), call.Bytes("key")), value,
+            (version, isCleared) => conditions.Allow(isCleared ? 0 : version), call.Token);
+        if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
+        if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
+        call.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+}
+
+/// <summary>A kind of states, or one state. A part that is stored only in a shortened form is given in that form.
+/// </summary>
+internal sealed record StateRow(string Name, string Provider, string Service)
+{
+    public string? Type { get; init; }
+
+    public string? TypeBase64 { get; init; }
+
+    public string? Key { get; init; }
+
+    public string? KeyBase64 { get; init; }
+
+    public int? Bytes { get; init; }
+
+    public static string NameOf(string part) => ProviderKeys.TextOf(part) ?? part;
+
+    public static StateRow Of(StateKind kind, byte[]? type = null)
+    {
+        type ??= ProviderKeys.BytesOf(kind.Type) ?? ProviderKeys.Encode(kind.Type);
+        return new(NameOf(kind.Name), NameOf(kind.Provider), NameOf(kind.Service))
+        {
+            Type = Wire.Text(type),
+            TypeBase64 = Wire.Base64(type),
+        };
+    }
+
+    public static async ValueTask<StateRow> OfAsync(StateAddress address, StateBrowser states, CancellationToken token)
+    {
+        (byte[]? type, byte[]? key) = await states.FindIdAsync(address, token);
+        key ??= ProviderKeys.Encode(address.Key);
+        return Of(address.Kind, type) with { Key = Wire.Text(key), KeyBase64 = Wire.Base64(key) };
+    }
+}

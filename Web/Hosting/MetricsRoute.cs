@@ -1,0 +1,29 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Hosting;
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Serves this process's metrics of the store to Prometheus.</summary>
+internal static class MetricsRoute
+{
+    public static Route Of(IEndpointRouteBuilder endpoints, IHostApplicationLifetime lifetime)
+    {
+        // Listening makes silos time each request, so it begins with the first scrape.
+        var scrape = new Lazy<RequestDelegate>(() =>
+        {
+            MeterProvider metrics =
+                Sdk.CreateMeterProviderBuilder().AddMeter(StoreMetrics.Name).AddPrometheusExporter().Build();
+            lifetime.ApplicationStopped.Register(metrics.Dispose);
+            return endpoints.CreateApplicationBuilder().UseOpenTelemetryPrometheusScrapingEndpoint(
+                metrics, _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
+        });
+        return new Route("GET", "/metrics", Right.Read, "Gives this process's metrics, for Prometheus.",
+            call => scrape.Value(call.Context))
+        { Answer = "text/plain" };
+    }
+}

@@ -1,0 +1,91 @@
+// Calls the HTTP API.
+
+/** @typedef {Record<string, string | number | boolean | null | undefined>} Query */
+
+/** The server has answered with a problem. */
+export class Problem extends Error {
+  /** @param {number} status @param {string} detail @param {boolean} isUnknown Whether a change may have been made. */
+  constructor(status, detail, isUnknown = false) {
+    super(detail);
+    this.status = status;
+    this.isUnknown = isUnknown;
+  }
+}
+
+/** The status of a problem that stands for no answer. */
+export const NO_ANSWER = 0;
+
+const READ_MILLISECONDS = 15000;
+const TOKEN = `token ${location.pathname}`;
+
+/** The token lives as long as the browser's tab. @param {string} token */
+export function useToken(token) {
+  sessionStorage.setItem(TOKEN, token);
+}
+
+/** @param {Query} query */
+export function queryText(query) {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== null);
+  return given.length === 0 ? "" : `?${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
+}
+
+/** @param {string} path @param {Query} query @param {RequestInit} options */
+export async function send(path, query = {}, options = {}) {
+  const token = sessionStorage.getItem(TOKEN);
+  const changes = options.method !== undefined;
+  let response;
+  try {
+    response = await fetch(`v1/${path}${queryText(query)}`, {
+      signal: changes ? null : AbortSignal.timeout(READ_MILLISECONDS),
+      ...options,
+      redirect: "manual",
+      headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...options.headers },
+    });
+  } catch {
+    throw new Problem(NO_ANSWER, "The server does not answer.", changes);
+  }
+  if (response.ok) return response;
+  // An application with cookies sends a caller to its sign-in page.
+  if (response.type === "opaqueredirect") throw new Problem(401, "Sign in as somebody who may do this.");
+  const problem = await response.json().catch(() => ({}));
+  const isRefused = response.status === 401 || response.status === 403;
+  throw new Problem(
+    response.status,
+    problem.detail ?? (isRefused ? "You may not do this." : `The server has answered ${response.status}.`),
+    changes && !isRefused && problem.outcome !== "not-written",
+  );
+}
+
+/** @param {string} path @param {Query} query @returns {Promise<any>} */
+export async function get(path, query = {}) {
+  return (await send(path, query)).json();
+}
+
+/** @param {string} path @param {Query} query @param {object} body @returns {Promise<any>} */
+export async function post(path, query, body) {
+  const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  return (await send(path, query, options)).json();
+}
+
+/** Follows a watch until it ends. An EventSource could not send the token.
+ * @param {Query} query @param {string | undefined} lastId @param {AbortSignal} signal
+ * @returns {AsyncGenerator<{id?: string, event: string, data: any}>} */
+export async function* watch(query, lastId, signal) {
+  const response = await send("watch", query, { signal, headers: lastId ? { "Last-Event-ID": lastId } : {} });
+  const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", read = await reader.read(); !read.done; read = await reader.read()) {
+    const blocks = (rest + read.value).split("\n\n");
+    rest = blocks.pop() ?? "";
+    for (const block of blocks) {
+      const fields = Object.fromEntries(
+        block.split("\n").map((line) => [line.slice(0, line.indexOf(":")), line.slice(line.indexOf(":") + 2)]),
+      );
+      if (fields.event) yield { id: fields.id, event: fields.event, data: JSON.parse(fields.data) };
+    }
+  }
+}
+
+/** @param {number} milliseconds */
+export function pause(milliseconds) {
+  return new Promise((resolve) => setTimeout(resolve, milliseconds));
+}

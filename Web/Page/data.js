@@ -1,0 +1,93 @@
+// What the store holds: the choice among its kinds, and the lists of the smaller providers.
+
+import { get } from "./api.js";
+import { bytesOf, date, duration, number, size } from "./format.js";
+import { keys } from "./keys.js";
+import { address, card, code, pager, table, tabs } from "./parts.js";
+import { indexes, states } from "./states.js";
+
+const PARTS = { states, indexes, reminders, streams, locks, keys };
+
+/** @param {Cluster} _ @param {Place} place */
+export async function data(_, place) {
+  const parts = Object.entries(PARTS);
+  const [shown, view] = parts.find(([name]) => name === place.show) ?? parts[0];
+  return [
+    tabs(
+      "Kinds of data",
+      parts.map(([name]) => [name[0].toUpperCase() + name.slice(1), address("data", { show: name }), name === shown]),
+    ),
+    await view(place),
+  ];
+}
+
+/** @param {Place} place */
+async function reminders(place) {
+  /** @type {{rows: {name: string, due: string, periodSeconds: number}[], next?: string}} */
+  const { rows, next } = await get("reminders", { after: place.after, limit: 50 });
+  return card(
+    "Reminders",
+    table(
+      "Reminders",
+      rows.sort((one, other) => Date.parse(one.due) - Date.parse(other.due)),
+      {
+        Grain: (reminder) => code(`${bytesOf(reminder, "type")}/${bytesOf(reminder, "key")}`),
+        Name: (reminder) => reminder.name,
+        Due: (reminder) => date(reminder.due),
+        Every: (reminder) => duration(reminder.periodSeconds),
+      },
+      "There are none.",
+    ),
+    pager("data", place, next),
+  );
+}
+
+async function streams() {
+  /** @type {[{rows: {provider: string, number: number, silo: string, lagSeconds: number, behind: number, bytes: number, deadLetters: number}[]},
+   *   {rows: {time: string, provider: string, stream: string, subscriber: string, reason: string}[]}]} */
+  const [queues, letters] = await Promise.all([get("streams"), get("dead-letters", { limit: 50 })]);
+  return [
+    card(
+      "Stream queues",
+      table(
+        "Stream queues",
+        queues.rows,
+        {
+          Queue: (queue) => `${queue.provider} ${queue.number}`,
+          "Read by": (queue) => queue.silo,
+          Lag: (queue) => duration(queue.lagSeconds),
+          "Rows behind": (queue) => number(queue.behind),
+          Kept: (queue) => size(queue.bytes),
+          "Dead letters": (queue) => number(queue.deadLetters),
+        },
+        "No stream provider uses this store.",
+      ),
+    ),
+    card(
+      "Dead letters",
+      table(
+        "Dead letters",
+        letters.rows,
+        {
+          Time: (letter) => date(letter.time),
+          Stream: (letter) => `${letter.provider} ${letter.stream}`,
+          Subscriber: (letter) => letter.subscriber,
+          Reason: (letter) => letter.reason,
+        },
+        "There are none.",
+      ),
+    ),
+  ];
+}
+
+/** @param {Place} place */
+async function locks(place) {
+  /** @type {{rows: {instance: string, name: string, holder: string}[], next?: string}[]} */
+  const [held, elected] = await Promise.all([get("locks", { after: place.after }), get("leaders")]);
+  /** @type {Record<string, (lock: typeof held.rows[0]) => string>} */
+  const cells = { Name: (lock) => lock.name, Instance: (lock) => lock.instance, Holder: (lock) => lock.holder };
+  return [
+    card("Locks", table("Locks", held.rows, cells, "No lock is held."), pager("data", place, held.next)),
+    card("Elected leaders", table("Elected leaders", elected.rows, cells, "No application has elected one.")),
+  ];
+}

@@ -1,0 +1,196 @@
+// Where the load is: time runs across, and keys run down in their order.
+
+import { SLICES, readActivity } from "./activity.js";
+import { drawing, timeAxis } from "./charts.js";
+import { h, svg } from "./dom.js";
+import { bytesOf, number, show } from "./format.js";
+import { address, card, code, columns, link, quiet, row, table, tabs } from "./parts.js";
+
+/** @typedef {{key: string, column: number, perSecond: number}} Sample */
+/** @typedef {{label: string, first: string, last: string, cells: number[]}} Band */
+
+const BANDS = 48;
+const MOST_LABELS = 24;
+const SHADES = 10;
+const HOTTEST = 10;
+const SPANS = { minutes: "2 minutes", hour: "Hour", day: "Day" };
+
+/** The keys of a state, and of the rows beside it. */
+const STATE = /^~orleans\/grains\/([^/]*)\/([^/]*)\/([^/]*)\/([^/]*)\/[0-9a-f]{3}\/([^/]*)/;
+
+/** @param {string} part */
+const unescaped = (part) =>
+  part.replace(/%(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g, (_, wide, narrow) =>
+    String.fromCharCode(Number.parseInt(wide ?? narrow, 16)),
+  );
+
+/** A grain type, a provider's folder, or the start of a key. @param {string} key */
+function labelOf(key) {
+  const type = /^~orleans\/grains\/[^/]*\/[^/]*\/([^/]*)\//.exec(key)?.[1];
+  if (type) return `${show(unescaped(type))} grains`;
+  return show(
+    /^(~orleans\/[^/]*\/|[^/:]{1,24}[/:])/.exec(key)?.[0] ?? `${/^[A-Za-z_-]{0,12}/.exec(key)?.[0] || key[0]}*`,
+  );
+}
+
+/** @param {Cluster} _ @param {Place} place */
+export async function heat(_, place) {
+  const kind = place.kind === "reads" ? "reads" : "writes";
+  const span = place.span ?? "minutes";
+  const activity = await readActivity(span, true);
+  const samples = activity.slices.flatMap((slice, column) =>
+    (slice?.[kind].keys ?? []).map((one) => ({ key: bytesOf(one, "key"), column, perSecond: one.perSecond })),
+  );
+  const busySlices = Math.max(1, new Set(samples.map((sample) => sample.column)).size);
+  const grains = samples.flatMap(
+    (sample) =>
+      STATE.exec(sample.key)
+        ?.slice(0, 1)
+        .map((key) => ({ ...sample, key })) ?? [],
+  );
+  return [
+    card(
+      "Heat map",
+      h(
+        "div",
+        { class: "row apart" },
+        tabs("Requests", [
+          ["Writes", address("heat", { span }), kind === "writes"],
+          ["Reads", address("heat", { span, kind: "reads" }), kind === "reads"],
+        ]),
+        tabs(
+          "Time",
+          Object.entries(SPANS).map(([name, text]) => [text, address("heat", { kind, span: name }), name === span]),
+        ),
+      ),
+      samples.length === 0
+        ? quiet(`There were no ${kind} in this time.`)
+        : map(bandsOf(samples), kind, SLICES * activity.sliceMilliseconds),
+      row(
+        quiet([
+          "The figures are estimated from a sample of the requests. ",
+          activity.missing.length > 0 && `These silos have not told theirs: ${activity.missing.join(", ")}.`,
+        ]),
+      ),
+    ),
+    columns(
+      card(
+        "Hottest grains",
+        table(
+          "Hottest grains",
+          hottest(grains, busySlices),
+          {
+            Grain: ([key]) => grainLink(key),
+            "Per second": ([, load]) => number(load),
+          },
+          `There were no ${kind} of grain states.`,
+        ),
+      ),
+      card(
+        "Hottest keys",
+        table(
+          "Hottest keys",
+          hottest(samples, busySlices),
+          {
+            Key: ([key]) => link(code(key), "data", { show: "keys", prefix: show(key) }),
+            "Per second": ([, load]) => number(load),
+          },
+          `There were no ${kind}.`,
+        ),
+      ),
+    ),
+  ];
+}
+
+/** @param {string} rowKey */
+function grainLink(rowKey) {
+  const [service, provider, type, name, key] = (STATE.exec(rowKey) ?? []).slice(1).map(unescaped);
+  return link(code(`${type}/${key}`), "data", { service, provider, name, type: show(type), key: show(key) });
+}
+
+/** @param {Sample[]} samples @param {number} slices @returns {[string, number][]} */
+function hottest(samples, slices) {
+  return [...Map.groupBy(samples, (sample) => sample.key)]
+    .map(
+      ([key, same]) =>
+        /** @type {[string, number]} */ ([key, same.reduce((sum, one) => sum + one.perSecond, 0) / slices]),
+    )
+    .sort(([, one], [, other]) => other - one)
+    .slice(0, HOTTEST);
+}
+
+/** Gives each label bands by its share of the sampled keys, so that keys without requests take no room.
+ * @param {Sample[]} samples @returns {Band[][]} The bands of each label. */
+function bandsOf(samples) {
+  const byKey = Map.groupBy(samples, (sample) => sample.key);
+  /** @type {{label: string, keys: string[]}[]} */
+  let runs = [];
+  for (const key of [...byKey.keys()].sort()) {
+    if (runs.at(-1)?.label !== labelOf(key)) runs.push({ label: labelOf(key), keys: [] });
+    runs[runs.length - 1].keys.push(key);
+  }
+  if (runs.length > MOST_LABELS) {
+    runs = cut(runs, MOST_LABELS).map((some) => ({
+      label: `${some[0].label} …`,
+      keys: some.flatMap((run) => run.keys),
+    }));
+  }
+  return runs.map(({ label, keys }) =>
+    cut(keys, Math.max(2, Math.round((BANDS * keys.length) / byKey.size))).map((some) => {
+      const cells = new Array(SLICES).fill(0);
+      for (const sample of some.flatMap((key) => byKey.get(key) ?? [])) cells[sample.column] += sample.perSecond;
+      return { label, first: some[0], last: some[some.length - 1], cells };
+    }),
+  );
+}
+
+/** @template T @param {T[]} items @param {number} most @returns {T[][]} */
+function cut(items, most) {
+  const count = Math.min(most, items.length);
+  const edge = (/** @type {number} */ part) => Math.floor((part * items.length) / count);
+  return Array.from({ length: count }, (_, part) => items.slice(edge(part), edge(part + 1)));
+}
+
+/** @param {Band[][]} labels @param {string} kind @param {number} milliseconds */
+function map(labels, kind, milliseconds) {
+  const top = Math.max(...labels.flat().flatMap((band) => band.cells));
+  const shades = new Array(SHADES + 1).fill("");
+  // A label needs the height of two bands.
+  const heights = labels.map((bands) => Math.max(2, bands.length));
+  let y = 0;
+  const titles = labels.flatMap((bands, position) =>
+    bands.map((band) => {
+      const height = heights[position] / bands.length;
+      band.cells.forEach((load, x) => {
+        shades[Math.ceil(SHADES * (load / top) ** 0.7)] += `M${x},${y}h1v${height}h-1z`;
+      });
+      y += height;
+      return svg(
+        "rect",
+        { y: y - height, width: SLICES, height },
+        svg(
+          "title",
+          {},
+          `${show(band.first)} to ${show(band.last)}: up to ${number(Math.max(...band.cells))} per second`,
+        ),
+      );
+    }),
+  );
+  const cells = shades
+    .slice(1)
+    .map((d, shade) => svg("path", { d: d || "M0,0", "fill-opacity": (shade + 1) / SHADES }));
+  return h(
+    "figure",
+    { class: "banded" },
+    h(
+      "ol",
+      { class: "bands" },
+      labels.map(([band], position) => h("li", { style: `flex-grow:${heights[position]}` }, band.label)),
+    ),
+    drawing(`The ${kind} by key and time. The tables below name the hottest.`, `0 0 ${SLICES} ${y}`, `heat ${kind}`, [
+      cells,
+      titles,
+    ]),
+    timeAxis(milliseconds, h("span", {}, `full colour: ${number(top)} per second`)),
+  );
+}

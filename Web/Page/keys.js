@@ -1,0 +1,82 @@
+// Keys by prefix, and their changes as they happen.
+
+import { get, pause, watch } from "./api.js";
+import { bytesOf, clock, typed } from "./format.js";
+import { badge, button, card, code, input, notice, pager, row, search, table } from "./parts.js";
+
+const MOST_CHANGES = 30;
+const RETRY_MILLISECONDS = 2000;
+
+/** @typedef {{prefix: string, stop: AbortController, changes: {time: number, event: string, data: object}[], failure?: string}} Follower */
+
+/** @type {Follower | undefined} */
+let follower;
+
+function stopFollowing() {
+  follower?.stop.abort();
+  follower = undefined;
+  dispatchEvent(new Event("refresh"));
+}
+
+addEventListener("hashchange", () => follower && stopFollowing());
+
+/** @param {string} prefix */
+async function follow(prefix) {
+  /** @type {Follower} */
+  const own = { prefix, stop: new AbortController(), changes: [] };
+  follower = own;
+  let lastId;
+  let isRefreshDue = false;
+  while (follower === own) {
+    try {
+      for await (const { id, event, data } of watch({ prefixBase64: btoa(prefix) }, lastId, own.stop.signal)) {
+        if (event === "failure") throw new Error(data.detail);
+        lastId = id;
+        own.failure = undefined;
+        own.changes = [{ time: Date.now(), event, data }, ...own.changes.slice(0, MOST_CHANGES - 1)];
+        if (isRefreshDue) continue;
+        isRefreshDue = true;
+        setTimeout(() => {
+          isRefreshDue = false;
+          dispatchEvent(new Event("refresh"));
+        }, 300);
+      }
+    } catch (failure) {
+      own.failure = `The watch has broken off, and is tried again. ${failure instanceof Error ? failure.message : ""}`;
+    }
+    await pause(RETRY_MILLISECONDS);
+  }
+}
+
+/** @param {Place} place */
+export async function keys(place) {
+  const prefix = typed(place.prefix ?? "");
+  /** @type {{rows: object[], next?: string}} */
+  const { rows, next } = await get("scan", { prefixBase64: btoa(prefix), after: place.after, limit: 20 });
+  const value = (/** @type {object} */ one) => code(bytesOf(one, "value").slice(0, 2000));
+  return [
+    card(
+      "Keys",
+      search("data", { show: "keys" }, "List", input("Prefix (\\xHH is a byte)", "prefix", place.prefix)),
+      table("Keys", rows, { Key: (one) => code(bytesOf(one, "key")), Value: value }, "No key begins so."),
+      pager("data", place, next),
+    ),
+    card(
+      "Changes",
+      row(follower ? button("Stop following", stopFollowing) : button("Follow these keys", () => follow(prefix))),
+      follower?.failure && notice("warning", follower.failure),
+      follower &&
+        table(
+          "Changes",
+          follower.changes,
+          {
+            Seen: (change) => clock(change.time),
+            Change: (change) => badge({ put: "good", delete: "failure" }[change.event] ?? "", change.event),
+            Key: (change) => code(bytesOf(change.data, "key")),
+            Value: (change) => value(change.data),
+          },
+          "Waiting for the watch to start.",
+        ),
+    ),
+  ];
+}

@@ -1,0 +1,117 @@
+// The first view: whether all is well, the load, and the silos.
+
+import { offerAction, offerBackup } from "./actions.js";
+import { readActivity } from "./activity.js";
+import { Problem } from "./api.js";
+import { chart, latest } from "./charts.js";
+import { h } from "./dom.js";
+import { date, duration, milliseconds, number, size } from "./format.js";
+import { badge, button, card, columns, facts, link, notice, quiet, row } from "./parts.js";
+
+const MOST_SQUARES = 60;
+
+/** @param {Cluster} cluster */
+export async function overview(cluster) {
+  // The silos must show even if this fails.
+  const activity = await readActivity("minutes", false).catch((failure) => {
+    if (failure instanceof Problem) return failure;
+    throw failure;
+  });
+  const isKnown = !(activity instanceof Problem);
+  return [
+    h("div", { role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
+    tiles(cluster, isKnown ? activity.slices.at(-1) : undefined),
+    isKnown
+      ? columns(
+          chart("Requests per second", activity, (load) => load.perSecond, number),
+          chart("Latency on the leaders, p99", activity, (load) => load.p99Milliseconds, milliseconds),
+        )
+      : quiet(`The load is unknown. ${activity.message}`),
+    h(
+      "section",
+      { class: "columns", "aria-label": "Silos" },
+      cluster.nodes.map((node) => silo(node, cluster)),
+    ),
+    columns(card("Latest events", isKnown && latest(activity.events, 4)), backups(cluster)),
+  ];
+}
+
+/** @param {Cluster} cluster @param {Slice | undefined} now */
+function tiles(cluster, now) {
+  const all = {
+    "Writes per second": number(Math.round(now?.writes.perSecond ?? 0)),
+    "Reads per second": number(Math.round(now?.reads.perSecond ?? 0)),
+    "Write latency, p50": milliseconds(now?.writes.p50Milliseconds),
+    Keys: number(cluster.keys),
+    Data: size(cluster.bytes),
+    "Last backup": cluster.backup.time
+      ? `${duration((Date.parse(cluster.time) - Date.parse(cluster.backup.time)) / 1000)} ago`
+      : "none",
+  };
+  return h(
+    "dl",
+    { class: "tiles" },
+    Object.entries(all).map(([name, value]) => h("div", { class: "card" }, h("dt", {}, name), h("dd", {}, value))),
+  );
+}
+
+/** @param {ClusterNode} node @param {Cluster} cluster */
+function silo(node, cluster) {
+  const { health, name } = node;
+  const tone = node.state === "down" || node.problem ? "failure" : node.state === "up" ? "good" : "warning";
+  const share = Math.min(1, MOST_SQUARES / Math.max(1, node.replicas));
+  const limit = health?.memoryLimitBytes;
+  const act = (/** @type {string} */ action, /** @type {string} */ verb) =>
+    button(verb, () => offerAction(action, `${verb} ${name}`, () => (action === "heal" ? {} : { node: name })), name);
+  const faults =
+    node.state === "down"
+      ? [act("start", "Start")]
+      : [act("kill", "Kill"), act("isolate", "Isolate"), node.state !== "up" && act("heal", "Reconnect")];
+  return h(
+    "article",
+    { class: `card node ${tone}`, "aria-label": name },
+    h("div", { class: "row apart" }, h("h2", {}, name), badge(tone, node.state)),
+    h(
+      "div",
+      { class: "replicas" },
+      Array.from({ length: Math.round(node.replicas * share) }, (_, position) =>
+        h("span", { class: position < node.leaders * share && "leads" }),
+      ),
+    ),
+    facts([
+      ["Groups", link(`leads ${node.leaders} of ${node.replicas}`, "groups", { node: name })],
+      ["Disk", health?.diskFreeBytes === undefined ? "–" : `${size(health.diskFreeBytes)} free`],
+      [
+        "Memory",
+        limit === undefined
+          ? health
+            ? size(node.memoryBytes)
+            : "–"
+          : `${size(limit - (health?.memoryRoomBytes ?? limit))} of ${size(limit)}`,
+      ],
+      ["Version", health?.version ?? "–"],
+      ["Certificate", health?.certificateEnd ? `until ${date(health.certificateEnd)}` : health ? "no TLS" : "–"],
+      ["Zone", node.zone],
+      ["Runs on", node.silo],
+    ]),
+    (node.problem ?? health?.notice) && notice(node.problem ? "failure" : "warning", node.problem ?? health?.notice),
+    row(node.state === "draining" ? act("undrain", "Undrain") : act("drain", "Drain"), cluster.hasFaults && faults),
+  );
+}
+
+/** @param {Cluster} cluster */
+function backups(cluster) {
+  const { scheduled, time, bytes, place, failure } = cluster.backup;
+  return card(
+    "Backups",
+    failure && notice("failure", `The last attempt has failed: ${failure}`),
+    time
+      ? facts([
+          ["Last good one", date(time)],
+          ["Size", size(bytes)],
+          ["Place", place],
+        ])
+      : quiet(scheduled ? "There is no good backup yet." : "No backups are scheduled."),
+    row(button("Back up", () => offerBackup(cluster))),
+  );
+}

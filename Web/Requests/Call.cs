@@ -1,0 +1,120 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Globalization;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.WebUtilities;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>One request, with checked access to its parts.</summary>
+internal sealed class Call
+{
+    private readonly Dictionary<string, byte[]> _query = [];
+
+    /// <param name="admit">Throws if the caller has lost its right.</param>
+    public Call(HttpContext context, Route route, Action admit)
+    {
+        (Context, Admit) = (context, admit);
+        foreach (
+            QueryStringEnumerable.EncodedNameValuePair pair in new QueryStringEnumerable(Request.QueryString.Value))
+        {
+            string name = pair.DecodeName().ToString();
+            if (!Array.Exists(route.Query, known => known.Name == name))
+            {
+                throw Refusal.BadArgument($"There is no parameter '{name}' here. There are: "
+                    + $"{string.Join(", ", route.Query.Select(known => known.Name).DefaultIfEmpty("none"))}.");
+            }
+            if (!_query.TryAdd(name, Wire.Unescape(pair.EncodedValue.ToString().Replace('+', ' '))))
+                throw Refusal.BadArgument($"The parameter '{name}' is given twice.");
+        }
+    }
+
+    public HttpContext Context { get; }
+
+    public Action Admit { get; }
+
+    public HttpRequest Request => Context.Request;
+
+    public HttpResponse Response => Context.Response;
+
+    public CancellationToken Token => Context.RequestAborted;
+
+    public int Limit => (int)(Number("limit", 1, Limits.PageRows) ?? Limits.DefaultRows);
+
+    /// <summary>The key that the previous page has ended with; null for the first page.</summary>
+    public byte[]? After => Text("after") is { } place ? Wire.FromBase64("after", place) : null;
+
+    public static string PlaceOf(ReadOnlyMemory<byte> key) => Base64Url.EncodeToString(key.Span);
+
+    public string? Text(string name) => _query.TryGetValue(name, out byte[]? bytes)
+        ? Wire.Text(bytes) ?? throw Refusal.BadArgument($"{name} is not UTF-8.")
+        : null;
+
+    public byte[]? Bytes(string name) => _query.TryGetValue(name, out byte[]? bytes)
+        ? Text($"{name}Base64") is null ? bytes : throw Refusal.BadArgument($"Give {name} or {name}Base64, not both.")
+        : Wire.Bytes(name, null, Text($"{name}Base64"));
+
+    public bool Flag(string name) => Text(name) switch
+    {
+        null or "false" => false,
+        "" or "true" => true,
+        _ => throw Refusal.BadArgument($"{name} must be true or false."),
+    };
+
+    public long? Number(string name, long least, long most) => Text(name) is not { } text ? null
+        : long.TryParse(text, NumberStyles.None, null, out long number) && number >= least && number <= most ? number
+        : throw Refusal.BadArgument($"{name} must be a whole number from {least} to {most}.");
+
+    public async Task<byte[]> ReadBodyAsync(int mostBytes)
+    {
+        if (Request.Headers.ContentEncoding is [_, ..] coding && coding != "identity")
+            throw new Refusal(415, "BadArgument", "A body must not be compressed.");
+        if (Context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
+            server.MaxRequestBodySize = (2L * mostBytes) + (1 << 16);
+        var body = new ArrayBufferWriter<byte>();
+        while (!(Request.ContentLength > mostBytes))
+        {
+            ReadResult read = await Request.BodyReader.ReadAsync(Token);
+            bool fits = body.WrittenCount + read.Buffer.Length <= mostBytes;
+            if (fits)
+                foreach (ReadOnlyMemory<byte> part in read.Buffer) body.Write(part.Span);
+            Request.BodyReader.AdvanceTo(read.Buffer.End);
+            if (!fits) break;
+            if (read.IsCompleted) return body.WrittenSpan.ToArray();
+        }
+        throw new Refusal(413, "BodyTooLarge", $"The body of this request may have at most {mostBytes} bytes.");
+    }
+
+    /// <remarks>A form cannot send this media type, and a script of another site must ask first.</remarks>
+    public async Task<T> ReadJsonAsync<T>() => Request.HasJsonContentType()
+        ? Wire.Parse<T>(JsonText.AsUtf8(await ReadBodyAsync(Limits.JsonBytes)).Span)
+        : throw new Refusal(415, "BadArgument", "This request needs the header Content-Type: application/json.");
+
+    public Task AnswerAsync<T>(T answer) => Response.WriteAsJsonAsync(answer, Wire.Json, Token);
+
+    /// <summary>Sends stored bytes so that no browser shows them.</summary>
+    public async Task AnswerStoredAsync(ReadOnlyMemory<byte> bytes, string mediaType)
+    {
+        (Response.ContentType, Response.ContentLength) = (mediaType, bytes.Length);
+        Response.Headers.ContentDisposition = "attachment";
+        await Response.Body.WriteAsync(bytes, Token);
+    }
+
+    /// <summary>Answers with a page of rows, each of which has a key to go on from.</summary>
+    public async Task<Paged<T>> PageAsync<T>(IAsyncEnumerable<(ReadOnlyMemory<byte> Key, int Bytes, T Row)> all)
+    {
+        List<T> rows = [];
+        (long total, int limit) = (0, Limit);
+        ReadOnlyMemory<byte> last = default;
+        await foreach ((ReadOnlyMemory<byte> key, int bytes, T row) in all.WithCancellation(Token))
+        {
+            if (rows.Count == limit || total >= Limits.PageBytes) return new Paged<T>(rows, PlaceOf(last));
+            rows.Add(row);
+            (total, last) = (total + key.Length + bytes, key);
+        }
+        return new Paged<T>(rows);
+    }
+}

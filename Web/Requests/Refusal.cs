@@ -1,0 +1,61 @@
+using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Ends a request that has changed nothing.</summary>
+internal sealed class Refusal(int status, string code, string message) : Exception(message)
+{
+    public Problem Problem { get; init; } = new(status, code, message, Problem.NotWritten);
+
+    public static Refusal BadArgument(string message) => new(400, "BadArgument", message);
+
+    public static Refusal NotFound(string message) => new(404, "NotFound", message);
+
+    /// <param name="condition">The position of a transaction's condition.</param>
+    public static Refusal Mismatch(long version, int? condition = null)
+    {
+        string message = $"A condition has failed, so nothing was written. The stored version is {version}.";
+        return new(412, "Mismatch", message)
+        {
+            Problem = new(412, "Mismatch", message, Problem.NotWritten) { Version = version, Condition = condition },
+        };
+    }
+}
+
+/// <summary>Problem details (RFC 9457).</summary>
+/// <param name="Outcome">Whether nothing was written, or that is unknown.</param>
+internal sealed record Problem(int Status, string Code, string Detail, string Outcome)
+{
+    public const string NotWritten = "not-written";
+    public const string Unknown = "unknown";
+
+    public string Title => Code;
+
+    public long? Version { get; init; }
+
+    public int? Condition { get; init; }
+
+    /// <returns>Null for a failure that nothing explains.</returns>
+    public static Problem? Of(Exception failure) => failure switch
+    {
+        Refusal refusal => refusal.Problem,
+        Microsoft.AspNetCore.Http.BadHttpRequestException bad =>
+            new(bad.StatusCode, bad.StatusCode == 413 ? "BodyTooLarge" : "BadArgument", bad.Message, NotWritten),
+        OutcomeUnknownException unknown => new(504, unknown.Code, unknown.Message, Unknown),
+        KeyValueException store => new(StatusOf(store), store.Code, store.Message, NotWritten),
+        BackupException backup => new(500, backup.Code, backup.Message, NotWritten),
+        InvalidDataException => new(500, "Unreadable", failure.Message, NotWritten),
+        _ => null,
+    };
+
+    private static int StatusOf(KeyValueException failure) => failure switch
+    {
+        { Code: "ValueTooLarge" or "BatchTooLarge" } => 413,
+        KeyValueArgumentException => 400,
+        AccessDeniedException => 403,
+        StoreFullException => 507,
+        UnavailableException => 503,
+        _ => 409,
+    };
+}

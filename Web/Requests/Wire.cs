@@ -1,0 +1,93 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>How bytes, times and JSON are written in requests and answers.</summary>
+/// <remarks>Bytes are a member X with text if they are UTF-8, and a member XBase64 otherwise.</remarks>
+internal static class Wire
+{
+    public static readonly JsonSerializerOptions Json = new(JsonSerializerOptions.Strict)
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
+
+    private static readonly JsonSerializerOptions Shallow = new(Json) { MaxDepth = Limits.JsonDepth };
+
+    public static string? Text(ReadOnlyMemory<byte>? bytes) =>
+        bytes is { } given && Utf8.IsValid(given.Span) ? Encoding.UTF8.GetString(given.Span) : null;
+
+    public static string? Base64(ReadOnlyMemory<byte>? bytes) =>
+        bytes is { } given && !Utf8.IsValid(given.Span) ? Convert.ToBase64String(given.Span) : null;
+
+    /// <summary>Reads a pair of members; null if both are missing.</summary>
+    public static byte[]? Bytes(string name, string? text, string? base64) => (text, base64) switch
+    {
+        (null, null) => null,
+        (_, null) => Encoding.UTF8.GetBytes(text),
+        (null, _) => FromBase64($"{name}Base64", base64),
+        _ => throw Refusal.BadArgument($"Give {name} or {name}Base64, not both."),
+    };
+
+    /// <summary>Takes both alphabets. A plus sign that was not escaped in a query arrives as a blank.</summary>
+    public static byte[] FromBase64(string name, string text)
+    {
+        string url = text.Replace('+', '-').Replace(' ', '-').Replace('/', '_');
+        try
+        {
+            return Base64Url.DecodeFromChars(url);
+        }
+        catch (FormatException)
+        {
+            throw Refusal.BadArgument($"{name} is not Base64.");
+        }
+    }
+
+    /// <summary>Decodes percent signs to bytes, which need not be UTF-8.</summary>
+    public static byte[] Unescape(ReadOnlySpan<char> encoded)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(encoded.ToArray());
+        int length = 0;
+        for (int at = 0; at < bytes.Length; at++)
+        {
+            byte next = bytes[at];
+            if (next == '%')
+            {
+                if (at + 2 >= bytes.Length || !char.IsAsciiHexDigit((char)bytes[at + 1])
+                    || !char.IsAsciiHexDigit((char)bytes[at + 2]))
+                    throw Refusal.BadArgument("A percent sign needs two hexadecimal digits. Write %25 for the sign.");
+                next = byte.Parse(bytes.AsSpan(at + 1, 2), NumberStyles.AllowHexSpecifier, null);
+                at += 2;
+            }
+            bytes[length++] = next;
+        }
+        return bytes[..length];
+    }
+
+    public static TimeSpan TimeToLive(double seconds) => seconds is >= 0.001 and <= 3_153_600_000
+        ? TimeSpan.FromSeconds(seconds)
+        : throw Refusal.BadArgument("ttl must be a number of seconds, from a millisecond to a hundred years.");
+
+    public static T Parse<T>(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<T>(json, Shallow) ?? throw new JsonException("It is null.");
+        }
+        catch (JsonException failure)
+        {
+            throw Refusal.BadArgument($"The JSON does not fit this request. {failure.Message}");
+        }
+    }
+}
+
+/// <summary>A part of a list.</summary>
+/// <param name="Next">Missing after the last part.</param>
+internal sealed record Paged<T>(IReadOnlyList<T> Rows, string? Next = null);
