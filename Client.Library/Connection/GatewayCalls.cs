@@ -15,6 +15,9 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     private readonly IKvGrain?[] _grains = new IKvGrain?[GatewayKeys.Keys];
     private readonly IBundleGrain?[] _bundleGrains = new IBundleGrain?[GatewayKeys.Keys];
     private readonly IWitnessGrain?[] _witnessGrains = new IWitnessGrain?[GatewayKeys.Keys];
+    private readonly Slowness _slowness = new(attemptTimeout / 2, most: 4);
+
+    private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
 
     public Task<GroupReply> SendAsync(int key, GroupId group, GroupRequest request) =>
         ReceiveAsync(key, group, GrainOf(key).Execute(group.Value, (byte)request.Kind, Payload.Of(request.Batch)));
@@ -61,9 +64,21 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     /// <summary>Waits until a call ends or its time is up. Does not throw; the call's task holds the outcome.</summary>
     public async Task EndAsync(Task call)
     {
-        await call.WaitAsync(attemptTimeout)
+        TimeSpan began = Now, limit = attemptTimeout * _slowness.FactorAt(began);
+        await call.WaitAsync(limit)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (call.IsFaulted) ConnectionLog.Failed(logger, call.Exception!.InnerException!.Message);
+        if (!call.IsCompleted) _ = LearnFromLateReplyAsync(call, began, limit);
+    }
+
+    /// <summary>
+    /// If every reply came after the limit, no attempt would ever succeed. So a reply that is a little late raises the
+    /// limit. A gateway that is dead never replies, and one that was paused replies much later.
+    /// </summary>
+    private async Task LearnFromLateReplyAsync(Task call, TimeSpan began, TimeSpan limit)
+    {
+        await call.WaitAsync(2 * limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (call.IsCompletedSuccessfully) _slowness.Note(Now - began, Now);
     }
 
     private IKvGrain GrainOf(int key) => _grains[key] ??= grains.GetGrain<IKvGrain>(key);

@@ -89,6 +89,11 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     internal OrleansRaftOptions Options { get; }
 
+    /// <summary>By how much the time limits of calls grow, because this silo has been running late.</summary>
+    internal double Slowness => Math.Min(FormedStore?.Slowness ?? 1, 4);
+
+    internal TimeSpan AttemptTimeout => Options.AttemptTimeout * Slowness;
+
     internal SiloNetwork Network { get; }
 
     /// <summary>Any node on this silo that is part of the formed cluster; null if there is none.</summary>

@@ -50,7 +50,7 @@ internal sealed class SiloSurroundings(SiloAddresses silos, SiloNetwork network,
         if (seeds is not null && await InsistAsync(seeds.HasStoreAsync, cancellationToken)) return true;
         while (true)
         {
-            SiloViewMessage?[] views = await Task.WhenAll(Contacts().Select(network.GetViewAsync));
+            SiloViewMessage?[] views = await Task.WhenAll(Contacts().Select(silo => network.GetViewAsync(silo)));
             if (views.Any(view => view is { Node: not null } or { HasStore: true })) return true;
             // A silo that does not answer may hold a store. It answers in the end, or Orleans declares it dead.
             if (!views.Contains(null)) return false;

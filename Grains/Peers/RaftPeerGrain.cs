@@ -76,7 +76,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
     /// its calls. Without a majority those calls would never end, and the replica would get no ticks during shutdown.
     /// </summary>
     private Task<GroupReply> Bound(Task<GroupReply> execution) => nodes.Options.OutlivesGrains
-        ? Attempt.WithinAsync(execution, nodes.Options.AttemptTimeout, TimeProvider.System)
+        ? Attempt.WithinAsync(execution, nodes.AttemptTimeout, TimeProvider.System)
         : execution;
 
     /// <summary>Opens the replica, waits until it has stopped, and deactivates the grain, so that the next call

@@ -30,7 +30,7 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
         DateTimeOffset asked = TimeProvider.System.GetUtcNow();
         SiloViewMessage view = nodes.Find(node) is { } here
             ? here.View()
-            : await network.GetViewAsync(node) ?? new SiloViewMessage(node.Value, null, []);
+            : await network.GetViewAsync(node, nodes.Slowness) ?? new SiloViewMessage(node.Value, null, []);
         DateTimeOffset answered = TimeProvider.System.GetUtcNow();
         if (view.Node is { Time: { } time } status)
             view = view with { Node = status with { ClockOffset = OffsetOf(time, asked, answered) } };

@@ -35,12 +35,12 @@ internal sealed class SiloNetwork(
             : null;
 
     /// <summary>Asks a node for its status; null if it is not up or does not answer in time.</summary>
-    public async Task<SiloViewMessage?> GetViewAsync(NodeName node)
+    public async Task<SiloViewMessage?> GetViewAsync(NodeName node, double slowness = 1)
     {
         if (places.Find(node) is not { } address) return null;
         try
         {
-            return await SiloAt(address).Transport.GetView(node.Value).WaitAsync(options.Value.FrameTimeout);
+            return await SiloAt(address).Transport.GetView(node.Value).WaitAsync(options.Value.FrameTimeout * slowness);
         }
         // Whatever has failed, there is no status.
 #pragma warning disable CA1031

@@ -31,6 +31,9 @@ internal sealed class BundleServer(
 
     private readonly ConcurrentDictionary<Guid, Task<GroupReply>?[]> _uncollected = new();
 
+    /// <summary>The present factor for the time limit.</summary>
+    public Func<double> Slowness { private get; init; } = () => 1;
+
     public async Task<BundleReplyMessage> ExecuteAsync(RequestKind kind, uint[] groups, byte[][] batches) =>
         (await RunAsync(new GroupRequest(kind, default), groups, batches)).Message;
 
@@ -101,7 +104,7 @@ internal sealed class BundleServer(
 
     /// <summary>The rest of the bundle's time limit, but no more than any client waits.</summary>
     private TimeSpan TimeLeft(long began) =>
-        new(Math.Clamp((limit - time.GetElapsedTime(began)).Ticks, 0, TicketLifetime.Ticks));
+        new(Math.Clamp(((limit * Slowness()) - time.GetElapsedTime(began)).Ticks, 0, TicketLifetime.Ticks));
 
     private byte[]? AnswersOf(Task<GroupReply> reply) => reply.IsCompletedSuccessfully
         && reply.Result is { Status: GroupReplyStatus.Answered, LeaderHint: { } leader } && isHere(leader)

@@ -65,7 +65,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     {
         GroupReply reply = nodes.Find(node) is not { } here ? await AskPeerAsync(group, node, request)
             : here.Store?.Find(group) is { } replica
-            ? await Attempt.WithinAsync(replica.ExecuteAsync(request), nodes.Options.AttemptTimeout, TimeProvider.System)
+            ? await Attempt.WithinAsync(replica.ExecuteAsync(request), nodes.AttemptTimeout, TimeProvider.System)
             : GroupReply.Of(GroupReplyStatus.Unavailable, reason: here.Peers.DescribeMissing(group));
         routes.Leaders.Learn(group, node, reply);
         return reply;
@@ -81,7 +81,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
         Task<GroupReplyMessage> call = nodes.Network.AskLeaving(node, group, request)
             ?? peer.Execute((byte)request.Kind, Payload.Of(request.Batch));
         // This wait does not throw; the call's outcome is checked below.
-        await ((Task)call).WaitAsync(nodes.Options.AttemptTimeout)
+        await ((Task)call).WaitAsync(nodes.AttemptTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return call.IsCompletedSuccessfully
             ? MessageConverter.ToReply(await call)

@@ -20,8 +20,11 @@ internal sealed class SiloStore : IAsyncDisposable
         var connection = new SiloConnection(nodes, routes, grains);
         _forRestore = new SiloConnection(nodes, routes, grains) { IsForRestore = true };
         _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
-        Bundles = new BundleServer(
-            ExecuteBundledAsync, node => nodes.Find(node) is not null, nodes.Options.AttemptTimeout, TimeProvider.System);
+        Bundles = new BundleServer(ExecuteBundledAsync, node => nodes.Find(node) is not null,
+            nodes.Options.AttemptTimeout, TimeProvider.System)
+        {
+            Slowness = () => nodes.Slowness,
+        };
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
         Client = CreateClient(connection);
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
@@ -75,7 +78,7 @@ internal sealed class SiloStore : IAsyncDisposable
             // With the time limit, the recorded outcome is the one that the client gets.
             GroupReply reply = await (leader is null
                 ? _joiner.ExecuteAsync(group, request)
-                : Attempt.WithinAsync(leader.ExecuteAsync(request), _nodes.Options.AttemptTimeout, TimeProvider.System));
+                : Attempt.WithinAsync(leader.ExecuteAsync(request), _nodes.AttemptTimeout, TimeProvider.System));
             measured.End(reply.Status.ToString());
             return reply;
         }

@@ -29,6 +29,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 {
     // The most time that one tick can add. A longer gap between ticks means that this node was paused.
     private readonly TimeSpan _longestStep = timeout / 4;
+    private readonly Slowness _slowness = new(timeout / 4, most: 8);
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Peer> _peers = [];
     private readonly Dictionary<INodeWatcher, NodeName[]> _watches = [];
@@ -43,6 +44,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         {
             TimeSpan step = now - (_lastTick ?? now);
             _lastTick = now;
+            _slowness.Note(step, now);
             _ran += step < _longestStep ? step : _longestStep;
             foreach (Peer peer in _peers.Values)
             {
@@ -52,6 +54,17 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             }
         }
         Tell(told);
+    }
+
+    /// <summary>The factor for this node's timeouts, from how late its own ticks have been.</summary>
+    /// <remarks>
+    /// Other nodes' delays do not count, so that a healthy node replaces a leader that is dead or slow as soon as ever.
+    /// </remarks>
+    public double SlownessAt(TimeSpan now)
+    {
+        // After a pause, a replica may have its turn before the node's tick.
+        lock (_lock) _slowness.Note(now - (_lastTick ?? now), now);
+        return _slowness.FactorAt(now);
     }
 
     /// <summary>Records that a valid frame of any kind came from a node.</summary>

@@ -90,6 +90,9 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>The number of messages that this node's replicas have sent to other nodes.</summary>
     public long SentMessages => _cluster.Links?.Appended ?? 0;
 
+    /// <summary>By how much timeouts should grow, because this process has been running late. At least 1.</summary>
+    public double Slowness => Liveness.SlownessAt(Now);
+
     /// <summary>Counts the work of this node's replicas.</summary>
     internal StoreCounters Counters { get; } = new();
 
@@ -288,7 +291,9 @@ public sealed partial class StoreNode : IAsyncDisposable
     public string? DescribeStall()
     {
         TimeSpan stall = Storage.StalledFor;
-        if (stall < _options.Replica.StallLimit) return null;
+        // A process that runs late also hears of its flushes late.
+        if (stall < _options.Replica.StallLimit
+            || stall < _options.Replica.StallLimit + (_options.Replica.ElectionTimeout * (Slowness - 1))) return null;
         return Storage.WaitsFor is { } why
             ? string.Create(CultureInfo.InvariantCulture,
                 $"{Name} has waited for its storage for {stall.TotalSeconds:F1} s: {why}")

@@ -88,6 +88,7 @@ public sealed partial class Replica
     {
         Silence.Ticks.IsTickWaiting = false;
         if (AwaitsBase) return;
+        Core.Slowness = Host.Liveness.SlownessAt(Now);
         _storageWatch.Tick();
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;

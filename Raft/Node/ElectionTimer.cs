@@ -8,7 +8,12 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     // Invariant: at least one election timeout after the last message from the leader. Leases depend on this.
     private TimeSpan _refuseVotesUntil = start;
 
-    public TimeSpan Deadline { get; private set; }
+    private (TimeSpan From, TimeSpan Length) _wait;
+
+    /// <inheritdoc cref="RaftNode.Slowness"/>
+    public double Slowness { get; set; } = 1;
+
+    public TimeSpan Deadline => _wait.From + (_wait.Length * Slowness);
 
     public bool IsDue(TimeSpan now) => now >= Deadline;
 
@@ -20,7 +25,7 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     public void Restart(TimeSpan from)
     {
         ulong spread = _random.NextBelow((ulong)options.ElectionTimeout.Ticks);
-        Deadline = from + options.ElectionTimeout + TimeSpan.FromTicks((long)spread);
+        _wait = (from, options.ElectionTimeout + TimeSpan.FromTicks((long)spread));
     }
 
     /// <summary>Restarts the timer, and refuses votes for one election timeout.</summary>

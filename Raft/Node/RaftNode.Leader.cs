@@ -72,7 +72,9 @@ public sealed partial class RaftNode
 
     private void TickLeader()
     {
-        if (!Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(Voters, _now))
+        // A slow leader judges its followers as of an earlier moment.
+        TimeSpan judged = _now - (_options.ElectionTimeout * (Slowness - 1));
+        if (!Followers.HasJustWoken(judged) && !Followers.QuorumAnsweredLately(Voters, judged))
         {
             BecomeFollower(Term, ReplicaId.None);
             return;

@@ -90,6 +90,17 @@ public sealed partial class RaftNode
     /// <summary>The time at which this leader's next heartbeat is due. Null if this replica does not lead.</summary>
     public TimeSpan? NextHeartbeatAt => Role == Role.Leader ? _leading.NextHeartbeatAt : null;
 
+    /// <summary>
+    /// How many times longer than usual this replica waits before it campaigns, or gives up leading for lack of
+    /// answers. At least 1. The driver raises it while its own process runs late. Leases and the refusal of votes do
+    /// not depend on it, so the replicas of a group need not agree on it.
+    /// </summary>
+    public double Slowness
+    {
+        get => _election.Slowness;
+        set => _election.Slowness = value >= 1 ? value : throw new ArgumentOutOfRangeException(nameof(value));
+    }
+
     internal RaftLog Log => _log;
 
     internal ReplicaId VotedFor => _votedFor;
