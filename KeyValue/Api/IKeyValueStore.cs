@@ -245,10 +245,19 @@ public readonly record struct ScanOptions(
 {
     /// <summary>Whether to leave out the values. Each row then has an empty one.</summary>
     public bool KeysOnly { get; init; }
+
+    /// <summary>Whether to give each value's <see cref="KeyValueEntry.Version"/>.</summary>
+    public bool WithVersions { get; init; }
 }
 
 /// <summary>A key and its value.</summary>
-public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
+public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
+{
+    /// <summary>
+    /// 0 unless the scan has asked for versions and values, and the cluster uses the formats of 0.3.0.
+    /// </summary>
+    public long Version { get; init; }
+}
 
 /// <summary>
 /// One write of a batch. To remove a key, pass null to the constructor. If a null array is first assigned to a nullable

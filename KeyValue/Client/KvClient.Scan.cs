@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
@@ -23,13 +24,16 @@ public sealed partial class KvClient
         byte flags = options.Reverse ? ReadBatchWriter.Reverse : (byte)0;
         // Older nodes send the values, which are then dropped here.
         if (options.KeysOnly && routes.Ranges.Level >= FeatureLevel.Ranges) flags |= ReadBatchWriter.KeysOnly;
+        bool hasVersions = options is { WithVersions: true, KeysOnly: false }
+            && routes.Ranges.Level >= FeatureLevel.Ranges;
+        if (hasVersions) flags |= ReadBatchWriter.WithVersions;
         while (!position.IsDone && remaining > 0)
         {
             (GroupDescriptor group, OperationAnswer answer) =
                 await ReadPageAsync(position, options with { Limit = remaining }, flags, deadline, cancellationToken);
             foreach (KeyValueEntry row in answer.Rows)
             {
-                yield return options.KeysOnly ? row with { Value = default } : row;
+                yield return options.KeysOnly ? row with { Value = default } : hasVersions ? SplitVersion(row) : row;
                 remaining--;
             }
             position.Advance(group, answer, routes.Limits.MaxKeyBytes);
@@ -37,6 +41,11 @@ public sealed partial class KvClient
             if (answer.Rows.Length > 0) deadline = NextDeadline();
         }
     }
+
+    private static KeyValueEntry SplitVersion(KeyValueEntry row) => new(row.Key, row.Value[..^sizeof(long)])
+    {
+        Version = BinaryPrimitives.ReadInt64LittleEndian(row.Value.Span[^sizeof(long)..]),
+    };
 
     /// <summary>Reads or counts the next page, in the group that owns it. It waits for locks.</summary>
     private async Task<(GroupDescriptor Group, OperationAnswer Answer)> ReadPageAsync(

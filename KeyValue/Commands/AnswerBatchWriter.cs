@@ -132,13 +132,16 @@ public sealed class AnswerBatchWriter
     }
 
     /// <summary>Adds a row if it fits into the page. The first row of a page is always added.</summary>
-    internal bool TryAddRow(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int maxBytes)
+    internal bool TryAddRow(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int maxBytes, ulong? version = null)
     {
+        int valueBytes = value.Length + (version is null ? 0 : sizeof(ulong));
         long row = (long)ByteBuffer.VarintLength((ulong)key.Length) + key.Length
-            + ByteBuffer.VarintLength((ulong)value.Length) + value.Length;
+            + ByteBuffer.VarintLength((ulong)valueBytes) + valueBytes;
         if (_pageRows > 0 && PageBytes + row > maxBytes) return false;
         _buffer.Block(key);
-        _buffer.Block(value);
+        _buffer.Varint((ulong)valueBytes);
+        _buffer.Bytes(value);
+        if (version is { } number) _buffer.UInt64(number);
         _pageRows++;
         return true;
     }

@@ -43,6 +43,9 @@ public ref struct ReadBatchReader
     /// <summary>Whether a scan leaves out the values.</summary>
     internal bool IsKeysOnly { get; private set; }
 
+    /// <summary>Whether a scan adds the version to each value.</summary>
+    internal bool HasVersions { get; private set; }
+
     /// <summary>Whether a scan is answered by <see cref="AnswerStatus.Counted"/> instead of its rows.</summary>
     internal bool IsCount { get; private set; }
 
@@ -94,7 +97,7 @@ public ref struct ReadBatchReader
     private bool TryReadGet()
     {
         Start = End = default;
-        IsKeysOnly = IsCount = false;
+        IsKeysOnly = IsCount = HasVersions = false;
         bool read = _items.Bytes.TryBlock(out ReadOnlySpan<byte> key) && !key.IsEmpty;
         Key = key;
         return read;
@@ -106,7 +109,9 @@ public ref struct ReadBatchReader
         bool read =
             _items.Bytes.TryBlock(out ReadOnlySpan<byte> start) & _items.Bytes.TryBlock(out ReadOnlySpan<byte> end);
         read &= _items.Bytes.TryPositive(out long limit) && limit <= int.MaxValue;
-        read &= _items.Bytes.TryByte(out byte flags) && flags <= ReadBatchWriter.CountOnly;
+        read &= _items.Bytes.TryByte(out byte flags)
+            && (flags <= ReadBatchWriter.CountOnly
+            || (flags & ~ReadBatchWriter.Reverse) == ReadBatchWriter.WithVersions);
         read &= _items.Bytes.TryPositive(out long maxBytes) && maxBytes <= int.MaxValue;
         if (!read) return false;
         Start = start;
@@ -114,6 +119,7 @@ public ref struct ReadBatchReader
         Limit = (int)limit;
         IsReverse = (flags & ReadBatchWriter.Reverse) != 0;
         IsKeysOnly = (flags & ReadBatchWriter.KeysOnly) != 0;
+        HasVersions = (flags & ReadBatchWriter.WithVersions) != 0;
         IsCount = flags == ReadBatchWriter.CountOnly;
         MaxBytes = (int)maxBytes;
         return true;

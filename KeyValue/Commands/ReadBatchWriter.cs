@@ -18,6 +18,9 @@ public sealed class ReadBatchWriter
     internal const byte KeysOnly = 2;
     internal const byte CountOnly = 4;
 
+    // Each value of the page is followed by its row's version, in eight bytes. It goes only with Reverse.
+    internal const byte WithVersions = 8;
+
     private readonly ByteBuffer _buffer = new();
 
     public ReadBatchWriter() => Reset();

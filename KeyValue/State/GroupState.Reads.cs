@@ -99,7 +99,8 @@ public sealed partial class GroupState
         int maxBytes = PageBytesOf(in scan);
         answers.BeginPage();
         while (found && answers.PageRows < maxRows && !cursor.HasReached(in scan, locked)
-            && answers.TryAddRow(cursor.Key.Span, cursor.Value.Span, maxBytes))
+            && answers.TryAddRow(cursor.Key.Span, cursor.Value.Span, maxBytes,
+                scan.HasVersions ? VersionOf(cursor.Header) : null))
             found = cursor.Move(in scan);
         answers.EndPage(more: found || locked is not null);
         return 0;

@@ -307,7 +307,8 @@ internal sealed class ReadBatchTarget : FuzzTarget
         while (reader.MoveNext())
         {
             int flags = (reader.IsReverse ? ReadBatchWriter.Reverse : 0) | (reader.IsKeysOnly ? ReadBatchWriter.KeysOnly : 0)
-                | (reader.IsCount ? ReadBatchWriter.CountOnly : 0);
+                | (reader.IsCount ? ReadBatchWriter.CountOnly : 0) | (
+                    reader.HasVersions ? ReadBatchWriter.WithVersions : 0);
             if (reader.IsScan)
                 writer.AddRange(reader.Family, reader.Start, reader.End, reader.Limit, (byte)flags, reader.MaxBytes);
             else if (reader.WantsVersion) writer.AddRow(reader.Family, reader.Key);
