@@ -34,7 +34,9 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     /// <param name="longestRun">The longest duration that will be measured.</param>
     public async Task StartAsync(TimeSpan longestRun, CancellationToken cancellationToken)
     {
-        string database = await StartDatabaseAsync();
+        _server = await StartDatabaseAsync(_data.Path);
+        if (StreamSchema is not null) await _server.ExecuteAsync(StreamSchema);
+        string database = _server.ConnectionString();
         int primary = Ports.FreePort();
         int[] gateways = new int[ApplicationSilo.Count];
         for (int i = 0; i < gateways.Length; i++)
@@ -70,28 +72,29 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
         _data.Dispose();
     }
 
-    private async Task<string> StartDatabaseAsync()
+    /// <summary>Starts a server with the tables of Orleans' grain storage.</summary>
+    public static async Task<PostgresServer> StartDatabaseAsync(string directory)
     {
         if (!PostgresServer.IsAvailable(out string reason)) throw new BenchException(reason);
+        PostgresServer server;
         try
         {
-            _server = await PostgresServer.StartInAsync(
-                _data.Path, "shared_buffers=256MB", "max_wal_size=4GB", "plan_cache_mode=force_generic_plan");
+            server = await PostgresServer.StartInAsync(
+                directory, "shared_buffers=256MB", "max_wal_size=4GB", "plan_cache_mode=force_generic_plan");
         }
         catch (InvalidOperationException failure)
         {
-            throw new BenchException($"PostgreSQL does not start in {_data.Path}: {failure.Message.TrimEnd()} "
+            throw new BenchException($"PostgreSQL does not start in {directory}: {failure.Message.TrimEnd()} "
                 + "Its user must be able to enter that directory; use --data to choose another.");
         }
         using var schema = new StreamReader(
             typeof(ApplicationCluster).Assembly.GetManifestResourceStream("orleans.sql")!);
         // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,
         // because the planner would choose them for so small a table.
-        await _server.ExecuteAsync(await schema.ReadToEndAsync(),
+        await server.ExecuteAsync(await schema.ReadToEndAsync(),
             "alter table orleans_raft_grain_state set (fillfactor = 20)",
             "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
-        if (StreamSchema is not null) await _server.ExecuteAsync(StreamSchema);
-        return _server.ConnectionString();
+        return server;
     }
 
     private void StartSilo(ApplicationSilo silo)

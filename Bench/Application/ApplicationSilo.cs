@@ -17,17 +17,11 @@ internal sealed record ApplicationSilo(
     public const string StepName = "application-silo";
     public const string RaftStorage = "Orleans.Raft";
     public const string MovingStorage = "moving";
+
+    /// <summary>Fills the table that <see cref="MovingStorage"/> moves in from.</summary>
+    public const string AdoNetStorage = "ado.net";
     public const string Ready = "ready";
     public const int Count = 3;
-
-    /// <summary>The ADO.NET storages by name, with their settings for Npgsql. The fastest one is measured.</summary>
-    public static IReadOnlyDictionary<string, string> AdoNetStorages { get; } = new Dictionary<string, string>
-    {
-        ["ADO.NET, 4 connections a silo"] = "Maximum Pool Size=4",
-        ["ADO.NET, 12 connections a silo"] = "Maximum Pool Size=12",
-        ["ADO.NET, 32 connections a silo"] = "Maximum Pool Size=32",
-        ["ADO.NET, 8 multiplexed connections a silo"] = "Maximum Pool Size=8;Multiplexing=true",
-    };
 
     /// <summary>The ADO.NET stream providers by name. The fastest one is measured.</summary>
     public static IReadOnlyDictionary<string, (int Connections, int Queues)> AdoNetStreams { get; } =
@@ -46,6 +40,9 @@ internal sealed record ApplicationSilo(
             TaskScheduler.Default);
     }
 
+    public static string Tune(string connection, string pool) =>
+        $"{connection};Pooling=true;Max Auto Prepare=16;No Reset On Close=true;Enlist=false;{pool}";
+
     private static string NameOf(int number) => $"silo-{number}";
 
     private void Configure(ISiloBuilder silo)
@@ -63,25 +60,15 @@ internal sealed record ApplicationSilo(
             raft.Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(25) };
         });
         silo.AddOrleansRaftGrainStorage(RaftStorage);
-        foreach ((string name, string pool) in AdoNetStorages)
-        {
-            silo.AddAdoNetGrainStorage(name, options =>
-            {
-                options.Invariant = "Npgsql";
-                options.ConnectionString = ConnectionWith(pool);
-            });
-        }
         if (HasStreams) AddStreams(silo);
         if (!HasIndex) return;
         silo.AddStateIndex<IndexedState>("number", state => state.Number, unique: true)
-            .AddAdoNetGrainStorage(MovingStorage, options =>
-                (options.Invariant, options.ConnectionString) =
-                    ("Npgsql", ConnectionWith(AdoNetStorages.Values.Last())))
+            .AddAdoNetGrainStorage(AdoNetStorage, Connect).AddAdoNetGrainStorage(MovingStorage, Connect)
             .MoveIntoOrleansRaft(MovingStorage);
-    }
 
-    private string ConnectionWith(string pool) =>
-        $"{Database};Pooling=true;Max Auto Prepare=16;No Reset On Close=true;Enlist=false;{pool}";
+        void Connect(AdoNetGrainStorageOptions options) => (options.Invariant, options.ConnectionString) =
+            ("Npgsql", Tune(Database, "Maximum Pool Size=8;Multiplexing=true"));
+    }
 
     /// <summary>No provider reads its queues until it is measured, so that polling does not slow the others.</summary>
     private void AddStreams(ISiloBuilder silo)
@@ -93,7 +80,7 @@ internal sealed record ApplicationSilo(
             {
                 streams.ConfigureAdoNet(options => options.Configure(ado =>
                     (ado.Invariant, ado.ConnectionString) =
-                        ("Npgsql", ConnectionWith($"Maximum Pool Size={connections}"))));
+                        ("Npgsql", Tune(Database, $"Maximum Pool Size={connections}"))));
                 streams.ConfigurePartitioning(queues);
                 streams.ConfigurePullingAgent(options => options.Configure(agent =>
                     (agent.BatchContainerBatchSize, agent.GetQueueMsgsTimerPeriod) =

@@ -84,7 +84,7 @@ internal sealed class StatesLoadGrain(IGrainStates grainStates) : Grain, IStates
 
     public async Task<double> MoveIn(int states)
     {
-        var old = ServiceProvider.GetRequiredKeyedService<IGrainStorage>(ApplicationSilo.AdoNetStorages.Keys.Last());
+        var old = ServiceProvider.GetRequiredKeyedService<IGrainStorage>(ApplicationSilo.AdoNetStorage);
         await Task.Run(() => ForAllAsync(states, number =>
             old.WriteStateAsync("moved", IdOf(number), new GrainState<PlainState>(new()))));
         var move = ServiceProvider.GetRequiredKeyedService<GrainStateMove>(ApplicationSilo.MovingStorage);

@@ -3,94 +3,91 @@ using System.Text.Json;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Compares grain state writes to the store with those to Orleans' ADO.NET storage on PostgreSQL.</summary>
+/// <summary>Compares an ordinary application on the store with the same on Redis, and on ADO.NET with PostgreSQL.
+/// </summary>
 internal static class GrainStateCommand
 {
+    private const int WarmUpSteps = 8;
+
     public static Command Create(BenchOptions options)
     {
-        Option<int> callers = BenchOptions.Count("--clients", 1, 10_000, "Callers at once, each with its grain.", 256);
-        Option<int> bytes = BenchOptions.Count("--value-bytes", 0, 1 << 20, "Size of a state.", 200);
-        Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "How long each run takes.", 3);
-        Option<int> runs = BenchOptions.Count("--runs", 1, 1000, "Rounds after the warm-up; medians are printed.", 3);
-        var command = new Command("grain-state", "Grain state writes on three silos: to the store, and to Orleans' "
-            + "ADO.NET storage on one PostgreSQL server. Silos and server are started for it, and removed afterwards.")
+        Option<int> callers = BenchOptions.Count("--clients", 1, 10_000, "Callers at once.", 256);
+        Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "How long each run takes.", 4);
+        Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "Seconds of load on each storage at first.", 40);
+        Option<int> runs = BenchOptions.Count("--runs", 1, 1000, "Rounds; medians are printed.", 5);
+        Option<int> connections = BenchOptions.Count("--connections", 1, 32, "Of each silo to PostgreSQL.", 12);
+        var storages = new Option<CartStorage[]>("--storages")
         {
-            callers, bytes, seconds, runs, options.Data,
+            Description = "The last one is what the others are compared with.",
+            AllowMultipleArgumentsPerToken = true,
+            DefaultValueFactory = _ => [CartStorage.Raft, CartStorage.AdoNet, CartStorage.Redis],
         };
-        command.SetAction(async (parsed, cancellation) =>
+        var command = new Command("grain-state", "Writes and activations of grains on three silos with default "
+            + "settings, for each storage. Silos and servers are started for it, and removed afterwards.")
         {
-            string data = parsed.GetValue(options.Data)!;
-            var duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
-            await using var cluster = new ApplicationCluster(data);
-            await cluster.StartAsync(duration, cancellation);
-            var load = new GrainStateLoad(cluster.Grains, parsed.GetValue(callers), parsed.GetValue(bytes));
-            Console.WriteLine($"{MachineFacts.Describe(data)}; {parsed.GetValue(callers)} callers, states of "
-                + $"{parsed.GetValue(bytes)} bytes");
-            await CompareAsync((storage, fromClient) => load.RunAsync(storage, fromClient, duration, cancellation),
-                parsed.GetValue(runs));
+            storages, callers, seconds, warmUp, runs, connections, options.Data,
+        };
+        command.SetAction(async (parsed, token) =>
+        {
+            CartStorage[] chosen = [.. parsed.GetValue(storages)!.Distinct()];
+            var writes = new CartLoad(parsed.GetValue(callers), Activates: false, parsed.GetValue(seconds));
+            await using var clusters = new CartClusters(parsed.GetValue(options.Data)!, parsed.GetValue(connections));
+            Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
+            foreach (CartStorage storage in chosen)
+                await WarmUpAsync(clusters, storage, writes with { Seconds = parsed.GetValue(warmUp) }, token);
+            await CompareAsync(clusters, chosen, writes, parsed.GetValue(runs), token);
         });
         return command;
     }
 
-    /// <summary>The command that runs one silo, in a process of its own.</summary>
-    public static Command CreateStep()
+    /// <summary>A hidden command that runs one silo, in a process of its own.</summary>
+    public static Command CreateStep<T>(string name, Func<T, CancellationToken, Task> run)
     {
         var silo = new Argument<string>("silo");
-        var command = new Command(ApplicationSilo.StepName) { silo };
+        var command = new Command(name) { silo };
         command.Hidden = true;
-        command.SetAction((parsed, cancellation) =>
-            JsonSerializer.Deserialize<ApplicationSilo>(parsed.GetValue(silo)!)!.RunAsync(cancellation));
+        command.SetAction((parsed, token) => run(JsonSerializer.Deserialize<T>(parsed.GetValue(silo)!)!, token));
         return command;
     }
 
-    private static async Task CompareAsync(Func<string, bool, Task<GrainStateRun>> run, int rounds)
+    private static async Task WarmUpAsync(
+        CartClusters clusters, CartStorage storage, CartLoad load, CancellationToken token)
     {
-        // Both kinds of storage get the same total warm-up time.
-        foreach (string storage in ApplicationSilo.AdoNetStorages.Keys)
-        {
-            foreach (bool fromClient in (bool[])[false, true])
-            {
-                await run(ApplicationSilo.RaftStorage, fromClient);
-                await run(storage, fromClient);
-            }
-        }
-        var trials = new Dictionary<string, double>();
-        foreach (string storage in ApplicationSilo.AdoNetStorages.Keys)
-        {
-            trials[storage] = (await run(storage, false)).PerSecond;
-            Console.WriteLine($"trial of {storage}: {trials[storage]:N0}/s");
-        }
-        string best = trials.MaxBy(trial => trial.Value).Key;
+        await clusters.StartAsync(storage, token);
+        CartLoad step = load with { Seconds = load.Seconds / WarmUpSteps };
+        List<string> rates = [];
+        while (rates.Count < WarmUpSteps) rates.Add($"{(await clusters.RunAsync(storage, step, token)).PerSecond:N0}");
+        Console.WriteLine($"{storage}, writes/s after the start, {step.Seconds} s each: {string.Join("  ", rates)}");
+    }
 
-        var table = new MarkdownTable("callers", "storage", "writes/s", "p50 ms", "p99 ms", "times ADO.NET");
-        foreach (bool fromClient in (bool[])[false, true])
+    private static async Task CompareAsync(
+        CartClusters clusters, CartStorage[] storages, CartLoad writes, int rounds, CancellationToken token)
+    {
+        var table = new MarkdownTable("work", "storage", "calls/s", "p50 ms", "p99 ms", "slowest ms",
+            $"times {storages[^1]}");
+        foreach (CartLoad load in (CartLoad[])[writes, writes with { Callers = 1 }, writes with { Activates = true }])
         {
-            List<GrainStateRun> ours = [], theirs = [];
+            // Activation runs code that the writes have not warmed.
+            foreach (CartStorage storage in load.Activates ? storages : [])
+                await clusters.RunAsync(storage, load with { Seconds = 4 * load.Seconds }, token);
+            var runs = storages.ToDictionary(storage => storage, _ => new List<CartRun>());
             for (int round = 0; round < rounds; round++)
+                foreach (CartStorage storage in storages)
+                    runs[storage].Add(await clusters.RunAsync(storage, load, token));
+            foreach ((CartStorage storage, List<CartRun> own) in runs)
             {
-                ours.Add(await run(ApplicationSilo.RaftStorage, fromClient));
-                theirs.Add(await run(best, fromClient));
+                Samples rates = Of(own, run => run.PerSecond);
+                table.Add(
+                    [$"{load.Callers} {(load.Activates ? "activate" : "write")}", $"{storage}", rates.ToString("N0"),
+                    Of(own, run => run.P50Milliseconds).ToString("0.00"), Of(own, run => run.P99Milliseconds)
+                        .ToString("0.0"),
+                    $"{own.Max(run => run.MostMilliseconds):0}",
+                    rates.DividedBy(Of(runs[storages[^1]], run => run.PerSecond)).ToString("0.00")]);
             }
-            string callers = fromClient ? "a client's calls" : "grains";
-            Samples ratio = Collect(ours, r => r.PerSecond).DividedBy(Collect(theirs, r => r.PerSecond));
-            table.Add([callers, ApplicationSilo.RaftStorage, .. Cells(ours), ratio.ToString("0.0")]);
-            table.Add([callers, best, .. Cells(theirs), ""]);
         }
         Console.WriteLine();
         table.Write(Console.Out);
     }
 
-    private static string[] Cells(List<GrainStateRun> runs) =>
-    [
-        Collect(runs, run => run.PerSecond).ToString("N0"),
-        Collect(runs, run => run.P50Milliseconds).ToString("0.0"),
-        Collect(runs, run => run.P99Milliseconds).ToString("0.0"),
-    ];
-
-    private static Samples Collect(List<GrainStateRun> runs, Func<GrainStateRun, double> figure)
-    {
-        var samples = new Samples();
-        foreach (GrainStateRun run in runs) samples.Add(figure(run));
-        return samples;
-    }
+    private static Samples Of(List<CartRun> runs, Func<CartRun, double?> figure) => Samples.Of(runs.Select(figure));
 }

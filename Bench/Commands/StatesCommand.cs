@@ -19,7 +19,7 @@ internal static class StatesCommand
             await cluster.StartAsync(TimeSpan.FromDays(1), cancellation);
             Console.WriteLine($"{MachineFacts.Describe(data)}; {count:N0} states of 200 bytes");
             var load = cluster.Grains.GetGrain<IStatesLoadGrain>(0);
-            // Indexes are kept up only once the move has finished.
+            // Indexes answer only once the move has finished.
             Console.WriteLine(
                 $"moving in, with the comparison: {await load.MoveIn(count).WaitAsync(cancellation):N0}/s");
             Console.WriteLine($"new indexed states: {await load.Fill(count).WaitAsync(cancellation):N0}/s");
