@@ -22,10 +22,14 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
             : null;
 
     public async Task<IndexHits?> QueryAsync(
-        string service, IndexShape index, IndexSearch search, CancellationToken token) =>
-        await _calls.Grain.Find(service, index.Class, search.Value is { } value
+        string service, IndexShape index, IndexSearch search, CancellationToken token)
+    {
+        IndexQuery query = search.Value is { } value
             ? IndexQuery.Of(index.Name, value, search.After)
-            : IndexQuery.Between(index.Name, search.First, search.Before, search.After), token) is var (states, next)
+            : IndexQuery.Between(index.Name, search.First, search.Before, search.After);
+        return await _calls.Grain.Find(service, index.Class, query with { Limit = search.Limit }, token)
+            is var (states, next)
             ? new IndexHits(states, next)
             : null;
+    }
 }

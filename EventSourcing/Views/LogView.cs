@@ -106,7 +106,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
     }
 
     private TEvent Deserialize(ReadOnlyMemory<byte> bytes) =>
-        options.GrainStorageSerializer.Deserialize<TEvent>(new BinaryData(bytes))!;
+        options.Deserialize<TEvent>(bytes)!;
 
     private void Apply(TEvent entry)
     {
@@ -143,7 +143,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
             return;
         try
         {
-            _state = options.GrainStorageSerializer.Deserialize<TState>(new BinaryData(bytes))!;
+            _state = options.Deserialize<TState>(bytes)!;
             _count = _snapshotCount = count;
         }
 #pragma warning disable CA1031 // A serializer may throw anything. The events give the same state, if they are kept.

@@ -24,6 +24,9 @@ internal sealed class RecordStore(IKeyValueStore store)
 
     private readonly ChunkStore _chunks = new(store);
 
+    // The largest value that fits one row, once the store has told its limits. They never change.
+    private int _inlineBytes = -1;
+
     /// <summary>Whether a write without an answer is repeated until its outcome is known.</summary>
     public bool AwaitsOutcomes { get; init; }
 
@@ -59,13 +62,12 @@ internal sealed class RecordStore(IKeyValueStore store)
     /// <param name="stamp">Must differ from that of every other write; null for a random one.</param>
     /// <param name="useReserve">Whether a full store must take this write too.</param>
     /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
-    public async Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
-        CancellationToken token, long? stamp = null, bool useReserve = false, Action<StoreTransaction>? also = null)
-    {
-        ChunkSet? chunks = await UploadIfLargeAsync(key, value, useReserve, token);
-        byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
-        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, also, token);
-    }
+    public Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
+        CancellationToken token, long? stamp = null, bool useReserve = false, Action<StoreTransaction>? also = null) =>
+        value.Length <= _inlineBytes
+            ? ReplaceHeadAsync(key, RecordHead.Inline(value.Span, stamp), chunks: null, expected,
+            useReserve, also, token)
+            : UploadAndWriteAsync(key, value, expected, stamp, useReserve, also, token);
 
     /// <summary>
     /// Gives a record a new version and keeps its value, so that no write that expects an earlier version can succeed.
@@ -114,11 +116,19 @@ internal sealed class RecordStore(IKeyValueStore store)
         if (!result.Committed) throw ChunkStore.Interrupted(key);
     }
 
+    private async Task<RecordWrite> UploadAndWriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
+        long? stamp, bool useReserve, Action<StoreTransaction>? also, CancellationToken token)
+    {
+        ChunkSet? chunks = await UploadIfLargeAsync(key, value, useReserve, token);
+        byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
+        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, also, token);
+    }
+
     private async ValueTask<ChunkSet?> UploadIfLargeAsync(
         byte[] key, ReadOnlyMemory<byte> value, bool useReserve, CancellationToken token)
     {
         StoreLimits limits = await store.GetLimitsAsync(token) ?? DefaultLimits;
-        if (value.Length <= limits.MaxValueBytes - RecordHead.HeaderBytes) return null;
+        if (value.Length <= (_inlineBytes = limits.MaxValueBytes - RecordHead.HeaderBytes)) return null;
         ChunkSet chunks = ChunkStore.Plan(value.Length, limits);
         limits.Check(key, RecordHead.Chunked(chunks));
         await _chunks.UploadAsync(key, chunks, value, useReserve, token);

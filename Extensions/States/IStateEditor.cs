@@ -20,7 +20,7 @@ internal interface IStateEditor
 internal sealed record IndexCheck(int Rows, string[] Problems, byte[]? Next);
 
 /// <summary>Asks for one value or the start of a tuple, or else for a range whose ends may be open.</summary>
-internal sealed record IndexSearch(object? Value, object? First, object? Before, string? After);
+internal sealed record IndexSearch(object? Value, object? First, object? Before, string? After, int Limit);
 
 /// <param name="Next">Null after the last page.</param>
 internal sealed record IndexHits((byte[] RowKey, string Place)[] States, string? Next);

@@ -18,7 +18,7 @@ internal readonly record struct StateKind(string Service, string Provider, strin
 
     public string Prefix => $"{Root}{Service}/{Provider}/{Type}/{Name}/";
 
-    /// <summary>The row that names the states' class, if no grain class shows it.</summary>
+    /// <summary>The row that names the states' class, unless a grain class without type parameters shows it.</summary>
     public byte[] ClassKey => ProviderKeys.Encode($"{Prefix}class");
 
     /// <summary>The row that says that the provider's states move out, so that changes must reach both sides.</summary>
@@ -46,7 +46,7 @@ internal sealed record StateAddress(StateKind Kind, string Key)
 
     public bool IsShortened => ProviderKeys.IsShortened(Key) || ProviderKeys.IsShortened(Kind.Type);
 
-    public string Path => $"{Kind.Prefix}{Bucket:x3}/{Key}";
+    public string Path => $"{StateKind.Root}{Kind.Service}/{Kind.Provider}/{Kind.Type}/{Kind.Name}/{Bucket:x3}/{Key}";
 
     public byte[] RowKey => ProviderKeys.Encode(Path);
 
@@ -54,6 +54,9 @@ internal sealed record StateAddress(StateKind Kind, string Key)
         $"{StateKind.OldRoot}{Kind.Service}/{Kind.Provider}/{OldHash!.Value:x8}/{Kind.Type}/{Key}/{Kind.Name}");
 
     public byte[] GuardKey => Kind.GuardKey(Bucket);
+
+    /// <summary>The same as <see cref="GuardKey"/>, as a part of <see cref="RowKey"/>.</summary>
+    public ReadOnlyMemory<byte> GuardKeyIn(byte[] rowKey) => rowKey.AsMemory(..^(Key.Length + 1));
 
     /// <summary>The row that holds <see cref="WholeId"/>.</summary>
     public byte[] IdKey => ProviderKeys.Encode($"{Path}/id");

@@ -17,6 +17,9 @@ internal sealed record StateFilter(
 /// <summary>Finds the states of all services without knowing their classes.</summary>
 internal sealed class StateBrowser(IKeyValueStore store)
 {
+    /// <summary>Most callers stop after a few states, and a page of the store may hold many thousands.</summary>
+    private const int PageRows = 1024;
+
     /// <summary>
     /// Lists rows in the order of their keys, the cleared ones too. It reads all states that have their old keys, and
     /// a row that moves meanwhile may come twice.
@@ -79,8 +82,17 @@ internal sealed class StateBrowser(IKeyValueStore store)
         if (after.AsSpan().SequenceCompareTo(range.End.Span) >= 0) yield break;
         if (after.AsSpan().SequenceCompareTo(range.Start.Span) >= 0)
             range = range with { Start = (byte[])[.. after!, 0] };
-        await foreach (KeyValueEntry row in store.ScanAsync(range, new ScanOptions { KeysOnly = keysOnly }, token))
-            if (StateAddress.Parse(row.Key.Span) is { } address) yield return (address, row);
+        var options = new ScanOptions(Limit: PageRows) { KeysOnly = keysOnly, WithVersions = true };
+        for (int count = PageRows; count == PageRows;)
+        {
+            (count, ReadOnlyMemory<byte> last) = (0, default);
+            await foreach (KeyValueEntry row in store.ScanAsync(range, options, token))
+            {
+                (count, last) = (count + 1, row.Key);
+                if (StateAddress.Parse(row.Key.Span) is { } address) yield return (address, row);
+            }
+            range = range with { Start = (byte[])[.. last.Span, 0] };
+        }
     }
 
     /// <summary>The grain's id. A part is null if only its shortened form is stored.</summary>

@@ -14,11 +14,16 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
     public ValueTask<bool> MayHaveDueAsync(DateTimeOffset now, CancellationToken token) => rows.Store
         .ScanAsync(DueAt(now), new ScanOptions(Consistency: Consistency.Stale, Limit: 1), token).AnyAsync(token);
 
-    public Task SweepAsync(DateTimeOffset now, CancellationToken token) => ForEachAsync(
-        rows.Store.ScanAsync(DueAt(now), default, token), queued => VisitAsync(queued, now, token), token);
+    public async Task SweepAsync(DateTimeOffset now, CancellationToken token)
+    {
+        if (await ForEachAsync(rows.Store.ScanAsync(DueAt(now), default, token),
+            queued => VisitAsync(queued, now, token), token) is { } failure)
+            throw new InvalidDataException(failure.Message, failure);
+    }
 
     /// <summary>Starts the time of the states that were written without their rule.</summary>
-    public Task GiveDeadlinesAsync(
+    /// <returns>Why a state was passed over; null if none was.</returns>
+    public Task<Exception?> GiveDeadlinesAsync(
         string kind, Func<ReadOnlyMemory<byte>, TimeSpan?> timeToLive, bool keepsRows, CancellationToken token) =>
         ForEachAsync(new StateBrowser(rows.Store).ScanAsync(kind, keysOnly: true, after: null, token), async found =>
         {
@@ -33,7 +38,9 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
                 .CommitAsync(token);
         }, token);
 
-    private static async Task ForEachAsync<T>(IAsyncEnumerable<T> items, Func<T, Task> visit, CancellationToken token)
+    /// <returns>The first failure of one state, which must not keep the others alive.</returns>
+    private static async Task<Exception?> ForEachAsync<T>(
+        IAsyncEnumerable<T> items, Func<T, Task> visit, CancellationToken token)
     {
         Exception? first = null;
         await Parallel.ForEachAsync(items,
@@ -48,8 +55,7 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
                     first ??= failure;
                 }
             });
-        // Thrown last, so that one bad state does not keep the others alive.
-        if (first is not null) throw new InvalidDataException(first.Message, first);
+        return first;
     }
 
     private KeyRange DueAt(DateTimeOffset now)
@@ -77,7 +83,8 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
             await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks), new StateChange(null, Expiring)
             {
                 KeepsRow = deadline.KeepsRow || mirrors,
-                Require = mirrors ? change => change.Put(queued.Key, queued.Value) : null,
+                Require = change =>
+                    _ = mirrors ? change.Put(queued.Key, queued.Value) : change.RequireAbsent(address.Kind.MirrorsKey),
             }, token);
             return;
         }

@@ -22,14 +22,10 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     public IndexCatalogRow Catalog { get; } = new(store, service);
 
     /// <summary>Reads a state; null if it has no row.</summary>
-    public async Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token)
-    {
-        // In this order, a row that moves between the two reads is found.
-        if (Layout.Known != LayoutStage.Moved && address.OldHash is not null
-            && await Records.ReadAsync(address.OldRowKey, token) is { } old)
-            return AsOld(old);
-        return await Records.ReadAsync(address.RowKey, token);
-    }
+    public Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
+        Layout.Known == LayoutStage.Moved || address.OldHash is null
+            ? Records.ReadAsync(address.RowKey, token)
+            : ReadEitherAsync(address, token);
 
     /// <inheritdoc cref="RecordStore.FenceAsync"/>
     public async Task<StoredRecord?> FenceAsync(
@@ -46,25 +42,34 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
     /// <summary>Writes or clears a state if it still has the expected version.</summary>
     /// <exception cref="TakenValueException">Nothing was written.</exception>
     /// <exception cref="InvalidOperationException">The change lacks the values of a unique index.</exception>
-    public async Task<RecordWrite> ChangeAsync(
+    public Task<RecordWrite> ChangeAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token) =>
+        Layout.Known == LayoutStage.Moved && expected.OldStamp is null
+            ? ChangeNewAsync(address, expected, change, token)
+            : ChangeEitherAsync(address, expected, change, token);
+
+    /// <remarks>In this order, a row that moves between the two reads is found.</remarks>
+    private async Task<StoredRecord?> ReadEitherAsync(StateAddress address, CancellationToken token) =>
+        await Records.ReadAsync(address.OldRowKey, token) is { } old
+            ? AsOld(old)
+            : await Records.ReadAsync(address.RowKey, token);
+
+    private async Task<RecordWrite> ChangeEitherAsync(
         StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
     {
-        if (Layout.Known != LayoutStage.Moved || expected.OldStamp is not null)
+        if (await TryChangeOldAsync(address, expected, change, token) is { } old) return old;
+        if (expected.OldStamp is { } stamp)
         {
-            if (await TryChangeOldAsync(address, expected, change, token) is { } old) return old;
-            if (expected.OldStamp is { } stamp)
-            {
-                await Layout.MoveAsync(address, token);
-                VersionedValue? moved = await store.ReadAsync(address.RowKey, default, token);
-                if (moved is null || RecordHead.StampOf(moved.Value.Span) != stamp)
-                    return new RecordWrite(Applied: false, new(moved?.Version ?? 0, HasChunks: false));
-                expected = new RecordVersion(moved.Version, expected.HasChunks);
-            }
-            else if (expected.Number == 0 && Layout.Known == LayoutStage.Moving)
-            {
-                // No old row can appear any more, so after this the new key alone decides.
-                await Layout.MoveAsync(address, token);
-            }
+            await Layout.MoveAsync(address, token);
+            VersionedValue? moved = await store.ReadAsync(address.RowKey, default, token);
+            if (moved is null || RecordHead.StampOf(moved.Value.Span) != stamp)
+                return new RecordWrite(Applied: false, new(moved?.Version ?? 0, HasChunks: false));
+            expected = new RecordVersion(moved.Version, expected.HasChunks);
+        }
+        else if (expected.Number == 0 && Layout.Known == LayoutStage.Moving)
+        {
+            // No old row can appear any more, so after this the new key alone decides.
+            await Layout.MoveAsync(address, token);
         }
         return await ChangeNewAsync(address, expected, change, token);
     }
@@ -108,9 +113,10 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
     {
         IndexCatalog catalog = Catalog.Known;
-        byte[] guardKey = address.GuardKey;
+        byte[] rowKey = address.RowKey;
+        ReadOnlyMemory<byte> guardKey = address.GuardKeyIn(rowKey);
         Action<StoreTransaction>? events =
-            change.Events is null ? null : await change.Events.PrepareAsync(address.RowKey, expected.Number, token);
+            change.Events is null ? null : await change.Events.PrepareAsync(rowKey, expected.Number, token);
         List<string>? shared = null;
         for (int attempt = 0; attempt < MostAttempts; attempt++)
         {
@@ -126,7 +132,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
             TiesChange? ties = guard is not null || change.Facts.MayExpire
                 ? await PlanAsync(address, change, indexes, token, shared)
                 : null;
-            RecordWrite write = await WriteAsync(address.RowKey, address, expected, change, transaction =>
+            RecordWrite write = await WriteAsync(rowKey, address, expected, change, transaction =>
             {
                 if (guard is null) transaction.RequireAbsent(guardKey);
                 else transaction.RequireValue(guardKey, guard);
@@ -135,7 +141,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
             }, token);
             if (write.Refusal is not { } refusal) return write;
 
-            bool isGuard = refusal.Key.Span.SequenceEqual(guardKey);
+            bool isGuard = refusal.Key.Span.SequenceEqual(guardKey.Span);
             StoredIndex? claimed = ties?.FindClaim(refusal);
             if (!isGuard && claimed is null && !refusal.Key.Span.SequenceEqual(address.TiesKey)) return write;
             catalog = await (isGuard ? Catalog.KeepUpAsync(token) : Catalog.ReadAsync(token));

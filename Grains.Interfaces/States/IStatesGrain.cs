@@ -61,6 +61,10 @@ internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [
 internal sealed record IndexQuery([property: Id(0)] string Index, [property: Id(1)] byte[] First,
     [property: Id(2)] byte[] Before, [property: Id(3)] bool FindsOne, [property: Id(4)] string? After)
 {
+    /// <summary>The most states in a page; null for the silo's own limit.</summary>
+    [Id(5)]
+    public int? Limit { get; init; }
+
     /// <summary>Asks for a value, and for all tuples that begin with it.</summary>
     public static IndexQuery Of(string index, object value, string? after)
     {

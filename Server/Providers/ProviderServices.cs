@@ -55,11 +55,14 @@ internal static class ProviderServices
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.AddCheckedOptions(name, configure, options => options.Validate());
+        services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
         services.AddOptions<T>(name).PostConfigure<IServiceProvider>((options, provider) =>
+        {
             options.GrainStorageSerializer ??= provider.GetKeyedService<IGrainStorageSerializer>(name)
-                ?? (UsesOrleansJson(services)
-                    ? new StateJson(provider)
-                    : provider.GetRequiredService<IGrainStorageSerializer>()));
+                ?? provider.GetRequiredKeyedService<IGrainStorageSerializer>(
+                    UsesOrleansJson(services) ? OrleansRaftStateOptions.JsonSerializerKey : null);
+            options.FormerSerializerOf ??= FormerSerializers.Of(options.GrainStorageSerializer, provider);
+        });
     }
 
     /// <summary>Whether a provider of the given kind and name is registered.</summary>

@@ -36,35 +36,18 @@ internal sealed class RaftGrainStorage(
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task WriteStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
-    {
-        var state = new StateRecord(grainId, stateName);
-        if (Kind<T>.LastSequenceId is { } last)
-        {
-            string? expected = grainState.ETag;
-            RecordWrite write = await Own(grainState, state).WriteAsync(
-                state.Serialize(grainState.State, states.Options),
-                RecordVersion.Parse(expected), last(grainState.State!), cancellationToken);
-            grainState.ETag = state.ETagAfter(write, expected);
-        }
-        else
-        {
-            await ChangeAsync(state, grainState, states.Write(state, grainState.State), cancellationToken);
-        }
-        grainState.RecordExists = true;
-    }
+    public Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        Kind<T>.LastSequenceId is null
+            ? ChangeAsync(new StateRecord(grainId, stateName), grainState, clears: false, cancellationToken)
+            : WriteTransactionalAsync(new StateRecord(grainId, stateName), grainState, cancellationToken);
 
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task ClearStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
-    {
-        await ChangeAsync(new StateRecord(grainId, stateName), grainState, states.Clear<T>(), cancellationToken);
-        grainState.RecordExists = false;
-        grainState.State = Create<T>();
-    }
+    public Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        ChangeAsync(new StateRecord(grainId, stateName), grainState, clears: true, cancellationToken);
 
     /// <inheritdoc cref="RaftTransactionalStorageFactory.TryDeleteAsync"/>
     public async Task<bool> TryDeleteTransactionalAsync<T>(StateRecord state, CancellationToken token)
@@ -75,9 +58,19 @@ internal sealed class RaftGrainStorage(
             && (await states.ChangeAsync<TransactionalStateRecord<T>>(
                 state, stored.Version, new StateChange(null, StateFacts.None) { KeepsRow = true }, token)).Applied);
 
-    private async Task ChangeAsync<T>(
-        StateRecord state, IGrainState<T> grainState, StateChange change, CancellationToken token)
+    private async Task WriteTransactionalAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
+        string? expected = grainState.ETag;
+        RecordWrite write = await Own(grainState, state).WriteAsync(state.Serialize(grainState.State, states.Options),
+            RecordVersion.Parse(expected), Kind<T>.LastSequenceId!(grainState.State!), token);
+        grainState.ETag = state.ETagAfter(write, expected);
+        grainState.RecordExists = true;
+    }
+
+    private async Task ChangeAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token)
+    {
+        StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
         string? expected = grainState.ETag;
         IStagedEvents? events = OutboxOf(state.Grain)?.EventsOf(grainState, grainState.State);
         RecordWrite write = await states.ChangeAsync<T>(
@@ -91,6 +84,8 @@ internal sealed class RaftGrainStorage(
         }
         grainState.ETag = state.ETagAfter(write, expected);
         events?.NoteCommitted();
+        grainState.RecordExists = !clears;
+        if (clears) grainState.State = Create<T>();
     }
 
     private IOutbox? OutboxOf(GrainId grain) =>

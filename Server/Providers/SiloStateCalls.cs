@@ -46,7 +46,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             FactsOf = stored => rules.FactsOf(stored, options),
         };
         await states.Rows.Layout.RequireMovedAsync(token);
-        if (value is not null) await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
+        await states.Indexes.RegisterAsync(rules, token);
         RecordWrite write;
         try
         {
@@ -99,16 +99,15 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
 
     private async Task MirrorAsync(StateAddress address, CancellationToken token)
     {
-        const string OnlyHere = "The change has reached the store, but not the provider that its states move to.";
-        bool isMirrored;
         try
         {
-            isMirrored = await states.TryMirrorAsync(address, token);
+            // This silo has the move and the class.
+            await states.TryMirrorAsync(address, token);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            throw new OutcomeUnknownException($"{OnlyHere} Repeat it. {failure.Message}");
+            throw new OutcomeUnknownException(
+                $"The change has reached the store, but not the provider that its states move to. {failure.Message}");
         }
-        if (!isMirrored) throw new OutcomeUnknownException($"{OnlyHere} The store lacks the grain's whole id.");
     }
 }

@@ -45,10 +45,14 @@ internal sealed class IndexRegistrar(SiloStates states)
             }
             await RegisterAsync(rules, token);
         }
-        if (_kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully) return;
+        if (IsPrepared(stateClass, kind)) return;
         if (_kinds.Count > MostKinds) _kinds.Clear();
         await OnceAsync(_kinds, (stateClass, kind), AddKindAsync, token);
     }
+
+    /// <summary>Whether a class without rules needs no <see cref="PrepareWriteAsync"/> any more.</summary>
+    public bool IsPrepared(Type stateClass, StateKind kind) =>
+        _kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully;
 
     private static async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
         Func<Type, T, Task> start, CancellationToken token)
@@ -59,7 +63,7 @@ internal sealed class IndexRegistrar(SiloStates states)
         {
             await work.Value.WaitAsync(token);
         }
-        catch (KeyValueException failure)
+        catch (Exception failure) when (work.Value.IsFaulted)
         {
             started.TryRemove(KeyValuePair.Create(key, work));
             // The caller's own write has not been sent.

@@ -5,9 +5,19 @@ namespace Orleans.Configuration;
 /// <summary>Options that grain storage and transactional state storage have in common.</summary>
 public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOptions
 {
+    /// <summary>The key of the default <see cref="IGrainStorageSerializer"/> among the silo's services.</summary>
+    public const string JsonSerializerKey = "Orleans.Raft.Json";
+
     /// <summary>Turns states into bytes. Default: the silo's <see cref="IGrainStorageSerializer"/>, which writes JSON
-    /// unless the application registers another. It must be able to read the states that are stored.</summary>
+    /// unless the application registers another. After a change between that JSON and Orleans' binary serializer, the
+    /// states of the other are still read.</summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+
+    /// <summary>
+    /// For a change from or to any other serializer: gets a stored state, and returns the former serializer if that
+    /// has written it, or else null. The default JSON is the keyed service <see cref="JsonSerializerKey"/>.
+    /// </summary>
+    public Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? FormerSerializerOf { get; set; }
 
     /// <summary>The largest serialized state: 1 byte to 256 MiB. Default 32 MiB, so that 16 MiB of binary data also
     /// fit as JSON.</summary>
@@ -22,6 +32,10 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
         AddProblems(problems);
         return problems;
     }
+
+    /// <summary>Reads a state with the serializer that has written it.</summary>
+    internal T? Deserialize<T>(ReadOnlyMemory<byte> stored) =>
+        (FormerSerializerOf?.Invoke(stored) ?? GrainStorageSerializer).Deserialize<T>(new BinaryData(stored));
 
     private protected virtual void AddProblems(List<string> problems)
     {

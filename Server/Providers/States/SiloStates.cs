@@ -65,9 +65,10 @@ internal sealed class SiloStates(
         if (await Rows.Store.GetAsync(address.Kind.MirrorsKey, default, token) is null) return true;
         // A silo that has the storage without the move shows that the move was given up.
         if (MoveOf(address.Kind) is not { } move) return OptionsOf(address.Kind) is not null;
-        if (await FindRulesAsync(address.Kind, token) is not { } rules
-            || await new StateBrowser(Rows.Store).FindIdAsync(address, token) is not ({ } type, { } key)
-            || ProviderKeys.TextOf(address.Kind.Name) is not { } name) return false;
+        if (await FindRulesAsync(address.Kind, token) is not { } rules) return false;
+        if (await new StateBrowser(Rows.Store).FindIdAsync(address, token) is not ({ } type, { } key)
+            || ProviderKeys.TextOf(address.Kind.Name) is not { } name)
+            throw new InvalidDataException($"The store lacks the whole id or name of the state {address}.");
         await rules.MirrorAsync(move, new StateRecord(new(new GrainType(type), new IdSpan(key)), name), token);
         return true;
     }

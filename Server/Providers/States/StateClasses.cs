@@ -6,6 +6,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Finds the class of a kind of states, which its keys do not show.</summary>
 internal sealed class StateClasses(SiloStates states, IServiceProvider services)
 {
+    private const int AtOnce = 256;
+
     private (StateKind Kind, Type Class)[] Declared => field ??= [.. DeclaredState.FindAll(services)
         .Select(state => (Kind: states.KindOf(state.Provider, state.GrainType, state.Name), state.StateClass))
         .Where(state => states.OptionsOf(state.Kind) is not null)];
@@ -26,7 +28,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
             try
             {
                 if (await states.Rows.ReadAsync(address, token) is not { Value: { } value }) continue;
-                Type? named = options.GrainStorageSerializer.Deserialize<object>(new BinaryData(value))?.GetType();
+                Type? named = options.Deserialize<object>(value)?.GetType();
                 return noted is null || noted == $"{named}" ? named : null;
             }
             catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
@@ -42,17 +44,24 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
     public async Task<string[]> KindsOfAsync(Type stateClass, CancellationToken token)
     {
         // Only the store knows the type arguments of generic grains, and the states that grains make themselves.
-        List<StateKind> kinds = [.. Declared.Where(state => state.Class == stateClass).Select(state => state.Kind)];
-        await foreach (StateKind kind in new StateBrowser(Store).KindsAsync(new(states.Rows.Service), token))
-            if (!kinds.Contains(kind) && await FindAsync(kind, token) == stateClass) kinds.Add(kind);
-        return [.. kinds.Select(kind => kind.Prefix).Distinct()];
+        HashSet<StateKind> kinds = [.. Declared.Where(state => state.Class == stateClass).Select(state => state.Kind)];
+        await foreach (StateKind[] some in new StateBrowser(Store).KindsAsync(new(states.Rows.Service), token)
+            .Where(kind => states.OptionsOf(kind) is not null).Chunk(AtOnce))
+        {
+            bool[] fits = await Task.WhenAll(some.Select(async kind =>
+                FindDeclared(kind) is null && await ReadNoteAsync(kind, token) is { } noted
+                    ? noted == $"{stateClass}"
+                    : await FindAsync(kind, token) == stateClass));
+            kinds.UnionWith(some.Where((_, position) => fits[position]));
+        }
+        return [.. kinds.Select(kind => kind.Prefix)];
     }
 
-    /// <summary>Stores the class of a kind that no grain class shows, so that a later index finds its states.</summary>
+    /// <summary>Stores a kind that other silos cannot list by themselves, so that a later index covers it.</summary>
     public async Task NoteAsync(StateKind kind, Type stateClass, CancellationToken token)
     {
         string name = $"{stateClass}";
-        if (FindDeclared(kind) != stateClass && await ReadNoteAsync(kind, token) != name)
+        if (!Declared.Contains((kind, stateClass)) && await ReadNoteAsync(kind, token) != name)
             await Store.PutAsync(kind.ClassKey, RowFormat.Write(writer => writer.Write(name)), default, token);
     }
 

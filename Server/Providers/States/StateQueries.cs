@@ -10,6 +10,7 @@ namespace Orleans.Raft.Server;
 internal sealed class StateQueries(SiloStates states)
 {
     private const int PageStates = 1024;
+    private const int ListedStates = 4096;
     private const int PageBytes = 4 << 20;
 
     private StateRows Rows => states.Rows;
@@ -20,10 +21,21 @@ internal sealed class StateQueries(SiloStates states)
         byte[]? start = after is null ? null : [.. ProviderKeys.Encode(kind.Prefix), .. ParsePlace(after)];
         if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
-        StateAddress[] found = await new StateBrowser(Rows.Store).ScanAsync(kind.Prefix, keysOnly: true, start, token)
-            .Select(row => row.Address).Take(PageStates).ToArrayAsync(token);
-        return await ReadAsync<T>([.. found.Select(address => (address, address.RowKey[kind.Prefix.Length..]))],
-            (_, _, _) => true, token);
+        List<StoredState<T>> page = [];
+        (int prefix, int rows, long bytes) = (kind.Prefix.Length, 0, 0);
+        await foreach ((StateAddress address, KeyValueEntry row) in
+            new StateBrowser(Rows.Store).ScanAsync(kind.Prefix, keysOnly: false, start, token))
+        {
+            if (await RecordOfAsync(address, row, token) is { Value: { } value } record)
+            {
+                bytes += value.Length;
+                page.Add(
+                    await DescribeAsync(address, Deserialize<T>(address, value)!, record, row.Key[prefix..], token));
+            }
+            if (++rows == ListedStates || bytes >= PageBytes)
+                return new StatePage<T>([.. page], Base64Url.EncodeToString(row.Key.Span[prefix..]));
+        }
+        return new StatePage<T>([.. page], Next: null);
     }
 
     public async Task<StatePage<T>?> QueryAsync<T>(IndexQuery query, CancellationToken token)
@@ -44,7 +56,7 @@ internal sealed class StateQueries(SiloStates states)
             if (states.KeeperOf(index) is not { } keeper) return null;
             await keeper.ResolveMarksAsync(token);
             StoredIndex used = index;
-            StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token),
+            StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token), LimitOf(query),
                 (state, address, entry) => state is not null && Matches(IndexValues.EncodeAll(valueOf(state)), query,
                     value => used.EntryOf(value, address).SequenceEqual(entry)), token);
             if (query.FindsOne && page.States.Length > 0) return new StatePage<T>(page.States[..1], Next: null);
@@ -55,6 +67,8 @@ internal sealed class StateQueries(SiloStates states)
                 return page;
         }
     }
+
+    private static int LimitOf(IndexQuery query) => Math.Clamp(query.Limit ?? PageStates, 1, PageStates);
 
     /// <summary>A state may have changed since its entry was read. Then any of its values may match.</summary>
     private static bool Matches(byte[][] values, IndexQuery query, Predicate<byte[]> isOfEntry) =>
@@ -76,6 +90,12 @@ internal sealed class StateQueries(SiloStates states)
         ? Base64Url.DecodeFromChars(after)
         : throw new ArgumentException("This is not the place of a stored state.", nameof(after));
 
+    /// <summary>Reads the state again only if the scanned row does not tell all.</summary>
+    private ValueTask<StoredRecord?> RecordOfAsync(StateAddress address, KeyValueEntry row, CancellationToken token) =>
+        row.Version != 0 && RecordHead.Decode(row.Key, row.Value) is { Chunks: null } head
+            ? new(new StoredRecord(head.Value, new(row.Version, HasChunks: false), new(row.Value, row.Version)))
+            : new(Rows.ReadAsync(address, token));
+
     /// <returns>Each state with its entry's key after the index's prefix.</returns>
     private async Task<(StateAddress, byte[])[]> FindEntriesAsync(
         StoredIndex index, IndexQuery query, CancellationToken token)
@@ -92,7 +112,7 @@ internal sealed class StateQueries(SiloStates states)
         if (range.Start.Span.SequenceCompareTo(range.End.Span) >= 0) return [];
 
         KeyValueEntry[] entries = !(query.FindsOne && index.Shape.IsUnique)
-            ? await Rows.Store.ScanAsync(range, new ScanOptions(Limit: PageStates), token).ToArrayAsync(token)
+            ? await Rows.Store.ScanAsync(range, new ScanOptions(Limit: LimitOf(query)), token).ToArrayAsync(token)
             : await Rows.Store.GetAsync(range.Start, default, token) is { } only ? [new(range.Start, only)] : [];
         return Array.ConvertAll(entries, entry =>
             (StateAddress.Parse(entry.Value.Span) ?? throw RowFormat.Unreadable(entry.Key),
@@ -100,7 +120,7 @@ internal sealed class StateQueries(SiloStates states)
     }
 
     /// <summary>Reads states until a page is full. The first reads are few, in case the states are large.</summary>
-    private async Task<StatePage<T>> ReadAsync<T>((StateAddress Address, byte[] Place)[] found,
+    private async Task<StatePage<T>> ReadAsync<T>((StateAddress Address, byte[] Place)[] found, int limit,
         Func<T?, StateAddress, byte[], bool> matches, CancellationToken token)
     {
         List<StoredState<T>> page = [];
@@ -122,7 +142,7 @@ internal sealed class StateQueries(SiloStates states)
                 keys.Add(address.RowKey);
             }
         }
-        bool hasMore = done < found.Length || found.Length == PageStates;
+        bool hasMore = done < found.Length || found.Length == limit;
         return new StatePage<T>([.. page], hasMore ? Base64Url.EncodeToString(found[done - 1].Place) : null)
         {
             RowKeys = [.. keys],
@@ -133,7 +153,7 @@ internal sealed class StateQueries(SiloStates states)
     {
         try
         {
-            return states.OptionsOf(address.Kind)!.GrainStorageSerializer.Deserialize<T>(new BinaryData(value));
+            return states.OptionsOf(address.Kind)!.Deserialize<T>(value);
         }
         catch (Exception failure)
         {
@@ -142,12 +162,12 @@ internal sealed class StateQueries(SiloStates states)
     }
 
     private async ValueTask<StoredState<T>> DescribeAsync<T>(
-        StateAddress address, T state, StoredRecord record, byte[] place, CancellationToken token)
+        StateAddress address, T state, StoredRecord record, ReadOnlyMemory<byte> place, CancellationToken token)
     {
         (byte[]? type, byte[]? key) = await new StateBrowser(Rows.Store).FindIdAsync(address, token);
         var id = new GrainId(new GrainType(type ?? Encoding.ASCII.GetBytes(address.Kind.Type)),
             new IdSpan(key ?? Encoding.ASCII.GetBytes(address.Key)));
-        return new(id, state, record.Version.ETag!, Base64Url.EncodeToString(place))
+        return new(id, state, record.Version.ETag!, Base64Url.EncodeToString(place.Span))
         {
             IsIdShortened = type is null || key is null,
         };

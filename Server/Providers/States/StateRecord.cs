@@ -22,7 +22,7 @@ internal readonly record struct StateRecord(GrainId Grain, string Name)
     {
         try
         {
-            return options.GrainStorageSerializer.Deserialize<T>(bytes);
+            return options.Deserialize<T>(bytes);
         }
         catch (JsonException failure) when (failure.GetBaseException() is MissingClassException missing)
         {

@@ -49,7 +49,7 @@ internal sealed class StateRules<T> : StateRules
     }
 
     public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
-        FactsOf(options.GrainStorageSerializer.Deserialize<T>(new BinaryData(stored)));
+        FactsOf(options.Deserialize<T>(stored));
 
     public override Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token) =>
         move.MirrorAsync<T>(state, token);

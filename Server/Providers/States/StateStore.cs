@@ -18,11 +18,21 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     public StateChange Clear<T>() => ChangeOf<T>(bytes: null, default);
 
     /// <exception cref="UniqueIndexException">Nothing was written.</exception>
-    public async Task<RecordWrite> ChangeAsync<T>(
+    public Task<RecordWrite> ChangeAsync<T>(
         StateRecord state, RecordVersion expected, StateChange change, CancellationToken token)
     {
         StateAddress address = states.AddressOf(provider, state);
-        if (change.Value is not null) await states.Indexes.PrepareWriteAsync(typeof(T), address.Kind, token);
+        return states.RulesOf<T>() is null && states.Indexes.IsPrepared(typeof(T), address.Kind)
+            ? states.Rows.ChangeAsync(address, expected, change, token)
+            : PrepareAndChangeAsync(typeof(T), address, expected, change, token);
+    }
+
+    public IStateRow RowOf(StateRecord state) => new Row(states.Rows, states.AddressOf(provider, state));
+
+    private async Task<RecordWrite> PrepareAndChangeAsync(
+        Type stateClass, StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        if (change.Value is not null) await states.Indexes.PrepareWriteAsync(stateClass, address.Kind, token);
         try
         {
             return await states.Rows.ChangeAsync(address, expected, change, token);
@@ -32,8 +42,6 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
             throw new UniqueIndexException(taken.Index, $"{taken.Message} Nothing was written.");
         }
     }
-
-    public IStateRow RowOf(StateRecord state) => new Row(states.Rows, states.AddressOf(provider, state));
 
     private StateChange ChangeOf<T>(ReadOnlyMemory<byte>? bytes, T? value)
     {

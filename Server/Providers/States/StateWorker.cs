@@ -121,8 +121,10 @@ internal sealed partial class StateWorker(
                 foreach (string prefix in await states.Classes.KindsOfAsync(rules.Class, token))
                 {
                     OrleansRaftGrainStorageOptions options = states.OptionsOf(StateKind.Parse(prefix))!;
-                    await expiry.GiveDeadlinesAsync(prefix, value => rules.FactsOf(value, options).TimeToLive,
-                        keepsRows: !options.DeleteStateOnClear, token);
+                    if (await expiry.GiveDeadlinesAsync(prefix, value => rules.FactsOf(value, options).TimeToLive,
+                        keepsRows: !options.DeleteStateOnClear, token) is { } unreadable)
+                        LogFailed(logger, LogLevel.Warning, $"give a state below {prefix} its deadline",
+                            unreadable.Message);
                 }
                 await Rows.Store.Transaction().Put(done, "1"u8.ToArray(), DeadlinesPeriod).CommitAsync(token);
             }, token);

@@ -36,11 +36,14 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
     public async Task A_listing_has_each_state_once_and_goes_on_from_any_place()
     {
         string[] keys =
-            [.. Enumerable.Range(0, 1100).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
+            [.. Enumerable.Range(0, 4200).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
         await Task.WhenAll(keys.Select(key => Client.GetGrain<IStringNote>(key).Write(key)));
         List<StoredState<Note>> all = await States.ListAsync<IStringNote, Note>("a/string").ToListAsync();
         Assert.Equal(keys.Order(), all.Select(state => $"{state.Id.Key}").Order());
         Assert.All(all, state => Assert.Equal(($"{state.Id.Key}", false), (state.State.Text, state.IsIdShortened)));
+        StateAddress first = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>()
+            .AddressOf("Default", new StateRecord(all[0].Id, "a/string"));
+        Assert.Equal($"{(await Store.ReadAsync(first.RowKey))!.Version}", all[0].Version);
         Assert.Equal(all[501..].Select(state => state.Id),
             await States.ListAsync<IStringNote, Note>("a/string", all[500].Place).Select(state => state.Id)
                 .ToListAsync());

@@ -1,0 +1,31 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Serialization;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Tells JSON from Orleans' binary format, so that an application can change from one to the other.</summary>
+internal static class FormerSerializers
+{
+    /// <returns>Null for a serializer whose format is unknown.</returns>
+    public static Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? Of(
+        IGrainStorageSerializer present, IServiceProvider services) => present switch
+        {
+            OrleansGrainStorageSerializer => stored => IsBinary(stored.Span)
+                ? null
+                : services.GetRequiredKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey),
+            StateJson or JsonGrainStorageSerializer => stored => IsBinary(stored.Span)
+                ? new OrleansGrainStorageSerializer(services.GetRequiredService<Serializer>())
+                : null,
+            _ => null,
+        };
+
+    /// <remarks>
+    /// The binary format begins with the header of field 0, so the low three bits of its first byte are zero. JSON can
+    /// begin so with a blank, 0 or 8. Those bytes begin an object, whose last byte cannot end UTF-8.
+    /// </remarks>
+    private static bool IsBinary(ReadOnlySpan<byte> stored) =>
+        stored is [var first, ..] && (first & 7) == 0 && !JsonText.IsJson(stored);
+}
