@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Text;
 using System.Text.Json;
 using Orleans.Raft.Core;
 
@@ -15,11 +14,7 @@ public sealed record ActivityQuestion(int Span, long Since, int MostKeys)
     public long SliceMilliseconds => ActivityLog.SliceMilliseconds[Span];
 
     /// <summary>The node that a request asks for its activity; null for any other request.</summary>
-    public static NodeName? FindNode(in GroupRequest request) => request.Kind == RequestKind.Maintain
-        && MaintenanceRequest.Decode(request.Batch.Span)
-        is { Step: MaintenanceStep.Activity, After.Key: { IsEmpty: false } name }
-            ? new NodeName(Encoding.UTF8.GetString(name.Span))
-            : null;
+    public static NodeName? FindNode(in GroupRequest request) => ActivityRequest.Decode(request)?.Node;
 
     /// <param name="group">Has a replica on the node.</param>
     /// <returns>Null if the node does not answer, or runs an older version.</returns>
@@ -28,11 +23,7 @@ public sealed record ActivityQuestion(int Span, long Since, int MostKeys)
         ArgumentNullException.ThrowIfNull(client);
         await client.Connection.GetRoutesAsync();
         GroupReply reply = await client.Connection.ExecuteAsync(
-            group, new MaintenanceRequest(MaintenanceStep.Activity, (ulong)Since)
-        {
-            After = new ChangedKey(Encoding.UTF8.GetBytes(node.Value), default),
-            Earlier = ((ulong)MostKeys << 8) | (byte)Span,
-        }.Encode());
+            group, new ActivityRequest(node, (byte)Span, Since, MostKeys).Encode());
         return reply is { Status: GroupReplyStatus.Answered, Reason: null }
             ? JsonSerializer.Deserialize(reply.Answers.Span, ActivityJson.Default.NodeActivity)
             : null;

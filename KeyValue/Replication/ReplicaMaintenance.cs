@@ -21,13 +21,13 @@ internal sealed class ReplicaMaintenance(Replica replica)
 
     public void OnRequest(RequestInput input)
     {
-        if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
+        if (ActivityRequest.Decode(input.Request) is { } asked)
+        {
+            replica.Answer(input, DescribeActivity(asked) with { LeaderHint = replica.LeaderNode });
+        }
+        else if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
         {
             replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
-        }
-        else if (request.Step == MaintenanceStep.Activity)
-        {
-            replica.Answer(input, DescribeActivity(request));
         }
         else if (!CanPropose)
         {
@@ -63,11 +63,11 @@ internal sealed class ReplicaMaintenance(Replica replica)
         Digests.Dispose();
     }
 
-    private GroupReply DescribeActivity(MaintenanceRequest request) => (replica.Host.Activity?.Describe(
-        (byte)request.Earlier, (long)request.Id, (ushort)(request.Earlier >> 8), replica.Now) is { } activity
-        ? Answer(JsonSerializer.SerializeToUtf8Bytes(activity, ActivityJson.Default.NodeActivity))
-        : Failure("this node keeps no such activity")) with
-    { LeaderHint = replica.LeaderNode };
+    /// <remarks>An older gateway passes the request to the leader, whichever node it names.</remarks>
+    private GroupReply DescribeActivity(ActivityRequest asked) => asked.Node == replica.Host.Name
+        && replica.Host.Activity?.Describe(asked.Span, asked.Since, asked.MostKeys, replica.Now) is { } activity
+            ? Answer(JsonSerializer.SerializeToUtf8Bytes(activity, ActivityJson.Default.NodeActivity))
+            : Failure("this node keeps no such activity");
 
     /// <summary>Returns the answer if it can be given without appending a log entry; otherwise null.</summary>
     private GroupReply? FindAnswer(MaintenanceRequest request) => request.Step switch

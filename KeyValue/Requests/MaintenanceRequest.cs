@@ -38,12 +38,6 @@ internal enum MaintenanceStep : byte
 
     /// <summary>Like <see cref="Read"/>, for what has changed since an earlier image.</summary>
     ReadChanges = 11,
-
-    /// <summary>
-    /// Answered by any replica, with its <see cref="NodeActivity"/> since the time in the id. The key names the node,
-    /// and the earlier image holds the number of keys above the span's byte.
-    /// </summary>
-    Activity = 12,
 }
 
 /// <summary>

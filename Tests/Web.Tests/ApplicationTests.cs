@@ -100,6 +100,10 @@ public sealed class ApplicationTests(Application application) : IClassFixture<Ap
         Assert.Equal(status, (await Api.SendAsync(request, null, role is null ? [] : [$"Role: {role}"])).Status);
 
     [Fact]
+    public async Task A_browser_may_come_back_from_signing_in_elsewhere() => Assert.Equal(302,
+        (await Api.SendAsync("GET /guarded/sign-in", null, "Role: read", "Sec-Fetch-Site: cross-site")).Status);
+
+    [Fact]
     public async Task Without_a_policy_a_proxy_is_refused() =>
         Assert.Equal(403, (await Api.SendAsync("GET /raft/v1/scan", null, "X-Forwarded-For: 192.0.2.1")).Status);
 

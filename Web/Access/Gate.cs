@@ -14,14 +14,13 @@ internal abstract class Gate
     public virtual string? PolicyOf(Right right) => null;
 
     /// <exception cref="Refusal">The request may not be served.</exception>
-    public void Admit(HttpContext context, Right right)
+    public void Admit(HttpContext context, Route route)
     {
-        // A link on another site may lead to the page, whose files hold no data.
-        if (right != Right.None && IsFromAnotherSite(context.Request))
+        if (!route.IsHarmless && IsFromAnotherSite(context.Request))
             throw new Refusal(403, "AccessDenied", "Requests that another site makes through a browser are refused.");
-        bool isIdentified = Identify(context, right);
+        bool isIdentified = Identify(context, route.Right);
         // Another site can point its own name at this server. It then has no credentials here, and no certificate.
-        if (right == Right.None || isIdentified || context.Features.Get<ITlsConnectionFeature>() is not null) return;
+        if (route.IsHarmless || isIdentified || context.Features.Get<ITlsConnectionFeature>() is not null) return;
         if (!IsOwn(context.Request.Host.Host)
             || context.Request.Headers["X-Original-Host"].Any(host => !IsOwn(new HostString(host).Host)))
         {

@@ -74,7 +74,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     private Route Of<T>(string name, string summary, Func<T, ClusterPicture, Plan> makePlan) =>
         new("POST", $"/v1/actions/{name}", Right.Admin, summary, async call =>
         {
-            Plan plan = makePlan(await call.ReadJsonAsync<T>(), await watch.GetAsync(call.Token));
+            Plan plan = makePlan(await call.ReadJsonAsync<T>(), await PictureAsync(call));
             Outcome outcome = new("planned", plan.Text);
             if (!call.Flag("dryRun")) outcome = await plan.RunAsync(call.Flag("repeat"), call.Token);
             if (outcome.Status == "done") watch.Forget();
@@ -91,6 +91,19 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             Body = typeof(T),
             Answer = typeof(Outcome),
         };
+
+    private async Task<ClusterPicture> PictureAsync(Call call)
+    {
+        try
+        {
+            return await watch.GetAsync(call.Token);
+        }
+        catch (UnavailableException failure) when (call.Flag("repeat"))
+        {
+            // The first request may still be at work.
+            throw new OutcomeUnknownException(failure.Message, failure);
+        }
+    }
 
     private Plan Split(SplitBody body, ClusterPicture cluster)
     {
@@ -129,9 +142,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     private Plan BackUp(ClusterPicture cluster) => !(backend.Backups?.IsScheduled ?? cluster.Backups is not null)
         ? throw new Refusal(409, "Refused", "No backups are scheduled. Set OrleansRaft:Backup:To, or use /v1/backup.")
-        : new Plan(
-        $"A silo writes a backup to {cluster.Backups?.Place ?? "the usual place"}, and reads it back. Writes "
-            + "pause for a moment at its start.", async (_, token) =>
+        : new Plan($"A silo writes a backup to {cluster.Backups?.Place ?? "the usual place"}, and reads it back. "
+            + "Writes pause for a moment at its start.", async (_, token) =>
         {
             await BackupRecords.Wish.WriteAsync(backend.Store, new BackupWish(Guid.NewGuid()), token);
             return new Outcome("requested", "A silo begins the backup within ten seconds.");

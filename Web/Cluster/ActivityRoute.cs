@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -19,14 +20,24 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
 
     private static Load Add(OperationSample[] parts, double seconds)
     {
-        long count = parts.Sum(part => part.Count);
-        return new Load(count / seconds, OperationSample.Quantile(parts, 0.5)?.TotalMilliseconds,
-            OperationSample.Quantile(parts, 0.99)?.TotalMilliseconds,
-            [.. parts.SelectMany(part => part.Keys.Select(key => (Key: Convert.ToBase64String(key),
-                    Share: (double)part.Count / part.Keys.Count / seconds)))
-                .GroupBy(
-                one => one.Key, (key, same) => (Bytes: Convert.FromBase64String(key), Sum: same.Sum(s => s.Share)))
-                .Select(one => new KeyLoad(Math.Round(one.Sum, 4), Wire.Text(one.Bytes), Wire.Base64(one.Bytes)))]);
+        // Latin-1 has a character for each byte.
+        IEnumerable<KeyLoad> keys =
+            from part in parts
+            from key in part.Keys
+            group (double)part.Count / part.Keys.Count / seconds by Encoding.Latin1.GetString(key) into shares
+            let bytes = Encoding.Latin1.GetBytes(shares.Key)
+            select new KeyLoad(Math.Round(shares.Sum(), 4), Wire.Text(bytes), Wire.Base64(bytes));
+        return new Load(
+            parts.Sum(part => part.Count) / seconds, OperationSample.Quantile(parts, 0.5)?.TotalMilliseconds,
+            OperationSample.Quantile(parts, 0.99)?.TotalMilliseconds, [.. keys]);
+    }
+
+    private static SliceRow Add(IGrouping<long, ActivitySlice> ofNodes)
+    {
+        // The last slice of an hour or a day is still filling.
+        double seconds = ofNodes.Max(slice => slice.Milliseconds) / 1000.0;
+        return new SliceRow(ofNodes.Key, Add([.. ofNodes.Select(slice => slice.Reads)], seconds),
+            Add([.. ofNodes.Select(slice => slice.Writes)], seconds));
     }
 
     private async Task<ActivityRow> ReadAsync(Call call)
@@ -42,14 +53,8 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
         NodeActivity[] told = [.. answers.Select(answer => answer.Told).OfType<NodeActivity>()];
         long width = question.SliceMilliseconds;
         return new ActivityRow(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), width,
-            [.. told.SelectMany(node => node.Slices).GroupBy(slice => slice.Start)
-                .OrderBy(same => same.Key).Select(same =>
-            {
-                // The last slice of an hour or a day is still filling.
-                double seconds = same.Max(slice => slice.Milliseconds) / 1000.0;
-                return new SliceRow(same.Key, Add([.. same.Select(slice => slice.Reads)], seconds),
-                    Add([.. same.Select(slice => slice.Writes)], seconds));
-            })],
+            [.. told.SelectMany(node => node.Slices).GroupBy(slice => slice.Start).Select(Add)
+                .OrderBy(row => row.Start)],
             [.. told.SelectMany(node => node.Events).OrderBy(one => one.Time)],
             [.. answers.Where(answer => answer.Told is null).Select(answer => answer.Node.Value)]);
     }

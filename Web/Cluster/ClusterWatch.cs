@@ -44,7 +44,7 @@ internal sealed class ClusterWatch(Backend backend)
 
     private static TimeSpan LifeOf(Task<ClusterPicture> picture) => picture.IsCompletedSuccessfully
         ? TimeSpan.FromTicks(
-        Math.Clamp(picture.Result.Status.Groups.Count * AgePerGroup.Ticks, LeastAge.Ticks, MostAge.Ticks))
+            Math.Clamp(picture.Result.Status.Groups.Count * AgePerGroup.Ticks, LeastAge.Ticks, MostAge.Ticks))
         : TimeSpan.Zero;
 
     private static async Task<T?> TryAsync<T>(Func<CancellationToken, Task<T?>> ask, T? otherwise = default)

@@ -26,10 +26,8 @@ internal sealed class IndexRoutes(Backend backend)
         JsonValueKind.Null => null,
         JsonValueKind.True or JsonValueKind.False => json.GetBoolean(),
         JsonValueKind.String => json.GetString(),
-        JsonValueKind.Number => json.GetRawText().AsSpan().ContainsAny('e', 'E') || !json.TryGetDecimal(
-            out decimal exact)
-            ? json.GetDouble()
-            : (object)exact,
+        JsonValueKind.Number when json.GetRawText().AsSpan().ContainsAny('e', 'E') => json.GetDouble(),
+        JsonValueKind.Number => json.TryGetDecimal(out decimal exact) ? exact : (object)json.GetDouble(),
         JsonValueKind.Array when json.GetArrayLength() > 0 => new Items([.. json.EnumerateArray().Select(ValueOf)]),
         JsonValueKind.Object when json.EnumerateObject().ToArray() is [var only] => only.Name switch
         {
@@ -65,27 +63,26 @@ internal sealed class IndexRoutes(Backend backend)
     private async Task<Paged<StateRow>> QueryAsync(Call call)
     {
         var search = new IndexSearch(Parse("equals", call.Bytes("equals")), Parse("from", call.Bytes("from")),
-            Parse("before", call.Bytes("before")), call.Text("after"));
+            Parse("before", call.Bytes("before")), call.Text("after"), call.Limit);
         if (search is { Value: not null } and ({ First: not null } or { Before: not null }))
             throw Refusal.BadArgument("Give equals, or from and before, not both.");
         (string Service, IndexShape Shape)[] named = await IndexCatalogRow.ListAsync(backend.Store, call.Token)
             .Select(one => (one.Service, one.Index.Shape))
             .Where(one => one.Shape.Name == call.Text("index")
-            && (call.Text("class") ?? one.Shape.Class) == one.Shape.Class
+                && (call.Text("class") ?? one.Shape.Class) == one.Shape.Class
                 && (call.Text("service") is not { } service || ProviderKeys.PartOrSelf(service) == one.Service))
             .DistinctBy(one => (one.Service, one.Shape.Class)).ToArrayAsync(call.Token);
         if (named.Length == 0) throw Refusal.NotFound("There is no such index. /v1/indexes lists them.");
         if (named.Length > 1)
             throw Refusal.BadArgument("Several indexes have this name. Give the class or service too.");
 
-        int limit = call.Limit;
         IndexHits hits = (backend.States is { } silos
             ? await silos.QueryAsync(named[0].Service, named[0].Shape, search, call.Token)
             : null) ?? throw new Refusal(409, "Refused", "This needs a running silo that has the index.");
         List<StateRow> rows = [];
-        foreach ((byte[] key, _) in hits.States.Take(limit))
+        foreach ((byte[] key, _) in hits.States)
             rows.Add(await StateRow.OfAsync(StateAddress.Parse(key)!, new StateBrowser(backend.Store), call.Token));
-        return new Paged<StateRow>(rows, hits.States.Length > limit ? hits.States[limit - 1].Place : hits.Next);
+        return new Paged<StateRow>(rows, hits.Next);
     }
 
     private sealed record IndexRow(

@@ -1,7 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
 
@@ -58,8 +57,11 @@ internal sealed class StateRoutes(Backend backend)
         _ => throw Refusal.BadArgument("This fits several states. Give the name, provider or service too."),
     };
 
+    /// <remarks>The keys of version 0.2.0 are not ordered by type, so only a sample of those is read.</remarks>
     private async Task<Paged<StateRow>> TypesAsync(Call call) =>
         new(await States.KindsAsync(new StateFilter(), call.Token).Take(10 * Limits.PageRows)
+            .Union(States.ScanAsync(StateKind.OldRoot, keysOnly: true, after: null, call.Token).Take(Limits.PageRows)
+                .Select(old => old.Address.Kind))
             .Select(kind => StateRow.Of(kind)).ToListAsync(call.Token));
 
     private Task<Paged<StateRow>> ListAsync(Call call) => call.PageAsync(

@@ -1,5 +1,4 @@
 using System.Reflection;
-using Microsoft.AspNetCore.Http;
 
 namespace Orleans.Raft.Web;
 
@@ -20,7 +19,10 @@ internal static class PageFiles
     [
         new("GET", "/", Right.None, "The page.", ServeIndexAsync),
         new("GET", "/sign-in", Right.Read, "Lets the application ask a browser to sign in.",
-            call => Redirect(call, "./")),
+            call => Redirect(call, "./"))
+        {
+            IsHarmless = true,
+        },
         .. Own.GetManifestResourceNames().Where(name => name != Index).Select(
             name => new Route("GET", $"/page/{name}", Right.None, "A file of the page.",
                 call => ServeAsync(call, name))),

@@ -53,8 +53,8 @@ internal sealed partial class Site(Backend backend, Gate gate)
         Protect(context.Response.Headers);
         try
         {
-            gate.Admit(context, route.Right);
-            await route.ServeAsync(new Call(context, route, () => gate.Admit(context, route.Right)));
+            gate.Admit(context, route);
+            await route.ServeAsync(new Call(context, route, () => gate.Admit(context, route)));
         }
         catch (Exception) when (context.RequestAborted.IsCancellationRequested)
         {

@@ -124,10 +124,11 @@ internal sealed class KeyRoutes(Backend backend)
         var options = new ScanOptions(default, ConsistencyOf(call), call.Limit + 1, call.Flag("reverse"))
         {
             KeysOnly = call.Flag("keysOnly"),
+            WithVersions = true,
         };
         return call.PageAsync(backend.Store.ScanAsync(KeyQuery.RangeOf(call), call.After, options, call.Token).Select(
             row => (row.Key, row.Value.Length,
-                KeyRow.Of(row.Key, options.KeysOnly ? default(ReadOnlyMemory<byte>?) : row.Value))));
+                KeyRow.Of(row.Key, options.KeysOnly ? default(ReadOnlyMemory<byte>?) : row.Value, row.Version))));
     }
 }
 
@@ -135,6 +136,6 @@ internal sealed record KeyRow(
     string? Key = null, string? KeyBase64 = null, string? Value = null, string? ValueBase64 = null,
         long? Version = null)
 {
-    public static KeyRow Of(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value) =>
-        new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value));
+    public static KeyRow Of(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long version) =>
+        new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value), version == 0 ? null : version);
 }

@@ -32,9 +32,8 @@ internal sealed class WatchRoute(Backend backend, CancellationToken stopping)
     private static string Format(Change change) =>
         $"id: {change.Token}\n" + Format(change.Kind.ToString().ToLowerInvariant(), change.Kind == ChangeKind.Start
             ? new KeyRow()
-            : KeyRow.Of(change.Key, change.Kind == ChangeKind.Put ? change.Value : default(ReadOnlyMemory<byte>?))
-                with
-            { Version = change.Version });
+            : KeyRow.Of(change.Key, change.Kind == ChangeKind.Put ? change.Value : default(ReadOnlyMemory<byte>?),
+                change.Version));
 
     private static string Format<T>(string name, T data) =>
         $"event: {name}\ndata: {JsonSerializer.Serialize(data, Wire.Json)}\n\n";

@@ -23,7 +23,18 @@ const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 /** @param {unknown} failure */
 function describe(failure) {
   if (!(failure instanceof Problem)) return notice("failure", `${failure}`);
+  if ([401, 403].includes(failure.status))
+    return notice("failure", [
+      failure.message,
+      " ",
+      h("a", { href: "#sign-in", onclick: () => dialog.close() }, "Sign in"),
+    ]);
   return notice("failure", failure.isUnknown ? `${failure.message} The change may have been made.` : failure.message);
+}
+
+/** The second half of a double click on "Review" must not confirm. @param {Event} event */
+function ignoreSecondClick(event) {
+  if (event instanceof MouseEvent && event.detail > 1) event.preventDefault();
 }
 
 /** @param {Action} action */
@@ -34,18 +45,19 @@ export function offer({ title, verb, fields = [], plan, run }) {
   /** The values that the shown plan is for. @type {string | undefined} */
   let planned;
   let isBusy = false;
+  let isDone = false;
 
   /** @param {Child} said @param {string} [next] The verb of the next step, if there is one. */
   function show(said, next) {
     patch(message, said);
     const close = button(next ? "Cancel" : "Close", () => dialog.close());
-    patch(buttons, [close, next && h("button", { class: "main" }, next)]);
+    patch(buttons, [close, next && h("button", { class: "main", onclick: ignoreSecondClick }, next)]);
     if (!form.contains(document.activeElement)) form.querySelector("button")?.focus();
   }
 
   /** @param {Values} values */
   async function step(values) {
-    if (isBusy) return;
+    if (isBusy || isDone) return;
     isBusy = true;
     try {
       if (planned === JSON.stringify(values)) {
@@ -53,6 +65,8 @@ export function offer({ title, verb, fields = [], plan, run }) {
           show(h("p", {}, progress));
           return dialog.open && form.isConnected;
         };
+        planned = undefined;
+        isDone = true;
         report("Working…");
         show(notice("good", await run(values, report)));
         return;
@@ -61,6 +75,7 @@ export function offer({ title, verb, fields = [], plan, run }) {
       planned = JSON.stringify(values);
     } catch (failure) {
       planned = undefined;
+      isDone = false;
       show(describe(failure), "Review");
     } finally {
       isBusy = false;
@@ -71,6 +86,7 @@ export function offer({ title, verb, fields = [], plan, run }) {
   form.onsubmit = (event) => step(valuesOf(event));
   form.oninput = () => {
     planned = undefined;
+    isDone = false;
     if (!isBusy) show([], "Review");
   };
   dialog.replaceChildren(form);

@@ -44,7 +44,7 @@ export async function send(path, query = {}, options = {}) {
   } catch {
     throw new Problem(NO_ANSWER, "The server does not answer.", changes);
   }
-  if (response.ok) return response;
+  if (response.ok || response.status === 304) return response;
   // An application with cookies sends a caller to its sign-in page.
   if (response.type === "opaqueredirect") throw new Problem(401, "Sign in as somebody who may do this.");
   const problem = await response.json().catch(() => ({}));

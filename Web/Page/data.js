@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { bytesOf, date, duration, number, size } from "./format.js";
 import { keys } from "./keys.js";
-import { address, card, code, pager, table, tabs } from "./parts.js";
+import { address, card, code, pager, quiet, table, tabs } from "./parts.js";
 import { indexes, states } from "./states.js";
 
 const PARTS = { states, indexes, reminders, streams, locks, keys };
@@ -29,7 +29,7 @@ async function reminders(place) {
     "Reminders",
     table(
       "Reminders",
-      rows.sort((one, other) => Date.parse(one.due) - Date.parse(other.due)),
+      rows,
       {
         Grain: (reminder) => code(`${bytesOf(reminder, "type")}/${bytesOf(reminder, "key")}`),
         Name: (reminder) => reminder.name,
@@ -38,6 +38,7 @@ async function reminders(place) {
       },
       "There are none.",
     ),
+    next && quiet("Reminders come in no useful order here. kv reminders lists those that are due next."),
     pager("data", place, next),
   );
 }
@@ -76,6 +77,7 @@ async function streams() {
         },
         "There are none.",
       ),
+      letters.rows.length === 50 && quiet("These are the first 50. kv streams dead lists all."),
     ),
   ];
 }
@@ -83,11 +85,15 @@ async function streams() {
 /** @param {Place} place */
 async function locks(place) {
   /** @type {{rows: {instance: string, name: string, holder: string}[], next?: string}[]} */
-  const [held, elected] = await Promise.all([get("locks", { after: place.after }), get("leaders")]);
+  const [held, elected] = await Promise.all([get("locks", { after: place.after }), get("leaders", { limit: 1000 })]);
   /** @type {Record<string, (lock: typeof held.rows[0]) => string>} */
   const cells = { Name: (lock) => lock.name, Instance: (lock) => lock.instance, Holder: (lock) => lock.holder };
   return [
     card("Locks", table("Locks", held.rows, cells, "No lock is held."), pager("data", place, held.next)),
-    card("Elected leaders", table("Elected leaders", elected.rows, cells, "No application has elected one.")),
+    card(
+      "Elected leaders",
+      table("Elected leaders", elected.rows, cells, "No application has elected one."),
+      elected.next && quiet("These are the first 1,000."),
+    ),
   ];
 }

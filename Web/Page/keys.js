@@ -24,6 +24,7 @@ addEventListener("hashchange", () => follower && stopFollowing());
 async function follow(prefix) {
   /** @type {Follower} */
   const own = { prefix, stop: new AbortController(), changes: [] };
+  follower?.stop.abort();
   follower = own;
   let lastId;
   let isRefreshDue = false;

@@ -33,15 +33,16 @@ function showConnection(tone, text) {
   main.classList.toggle("old", tone === "failure");
 }
 
-/** @param {Problem} problem */
-function signIn(problem) {
+/** @param {string} [reason] */
+function signIn(reason) {
   const onsubmit = (/** @type {Event} */ event) => {
     useToken(valuesOf(event).token.trim());
-    refresh();
+    if (reason) refresh();
+    else history.back();
   };
   return card(
     "Sign in",
-    notice("warning", problem.message),
+    reason && notice("warning", reason),
     h(
       "form",
       { class: "row", onsubmit },
@@ -64,11 +65,13 @@ async function refresh() {
   );
   try {
     const cluster = await get("cluster");
-    const content = await view.render(cluster, Object.fromEntries(new URLSearchParams(query)));
+    const place = Object.fromEntries(new URLSearchParams(query));
+    const content = name === "sign-in" ? signIn() : await view.render(cluster, place);
     if (own !== turn) return;
     // Typed text must not pass from one view's fields to another's.
-    if (main.dataset.view !== view.name) main.replaceChildren();
-    main.dataset.view = view.name;
+    const shown = [name, place.show, place.type, place.index].join();
+    if (main.dataset.view !== shown) main.replaceChildren();
+    main.dataset.view = shown;
     patch(main, content);
     shownAt = Date.now();
     showConnection("good", "Live");
@@ -88,7 +91,7 @@ function showFailure(failure) {
     return;
   }
   showConnection("warning", "Not live");
-  patch(main, [401, 403].includes(failure.status) ? signIn(failure) : notice("failure", failure.message));
+  patch(main, [401, 403].includes(failure.status) ? signIn(failure.message) : notice("failure", failure.message));
 }
 
 addEventListener("hashchange", refresh);

@@ -76,21 +76,32 @@ async function list(place) {
   );
 }
 
+/** @type {{id: string, version: string, content: Blob} | undefined} */
+let lastRead;
+
+/** Downloads a state only if it has changed. @param {import("./api.js").Query} query */
+async function read(query) {
+  const id = JSON.stringify(query);
+  const known = lastRead?.id === id ? lastRead : undefined;
+  const response = await send("state", query, { headers: known ? { "If-None-Match": known.version } : {} });
+  if (known && response.status === 304) return known;
+  // A proxy that compresses may have made the tag weak.
+  const version = `"${/\d+/.exec(response.headers.get("ETag") ?? "")?.[0]}"`;
+  lastRead = { id, version, content: await response.blob() };
+  return lastRead;
+}
+
 /** @param {Place} place @param {string} key */
 async function one(place, key) {
   const query = { ...queryOf(place), keyBase64: btoa(typed(key)) };
   const title = `${place.type}/${key}`;
   const back = link(`All states of ${place.type}`, "data", { ...place, key: undefined });
-  let response;
-  try {
-    response = await send("state", query);
-  } catch (failure) {
-    if (failure instanceof Problem && failure.status === 404) return card(title, quiet(failure.message), back);
+  const state = await read(query).catch((failure) => {
+    if (failure instanceof Problem && failure.status === 404) return undefined;
     throw failure;
-  }
-  // A proxy that compresses may have made the tag weak.
-  const version = `"${/\d+/.exec(response.headers.get("ETag") ?? "")?.[0]}"`;
-  const content = await response.blob();
+  });
+  if (!state) return card(title, quiet("There is no such state."), back);
+  const { version, content } = state;
   const isShown = content.type === "application/json" && content.size <= MOST_SHOWN_BYTES;
   const json = isShown ? indent(await content.text()) : "";
   const consequence = `unless it has changed since version ${version}. If the grain is active, its next write fails.`;

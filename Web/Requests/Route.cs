@@ -15,6 +15,9 @@ internal sealed record Route(string Method, string Path, Right Right, string Sum
     /// <summary>A request with any other is refused.</summary>
     public Parameter[] Query { get; init; } = [];
 
+    /// <summary>Whether it gives and changes nothing, so that another site may lead a browser here.</summary>
+    public bool IsHarmless { get; init; } = Right == Right.None;
+
     public Parameter[] Headers { get; init; } = [];
 
     /// <summary>The class of a body in JSON, or the media type of another.</summary>

@@ -20,7 +20,7 @@ internal sealed class HttpInputTarget : FuzzTarget
 
     public override string Name => "http-input";
 
-    public override byte[] Generate(FuzzRandom random) => Encoding.UTF8.GetBytes(random.Pick(Samples));
+    public override byte[] Generate(FuzzRandom random) => Encoding.UTF8.GetBytes(random.Of<string>(Samples));
 
     public override Reading Read(byte[] input)
     {
