@@ -91,10 +91,18 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
             typeof(ApplicationCluster).Assembly.GetManifestResourceStream("orleans.sql")!);
         // Free space in each page lets PostgreSQL update a row without updating the index. Sequential scans are off,
         // because the planner would choose them for so small a table.
-        await server.ExecuteAsync(await schema.ReadToEndAsync(),
-            "alter table orleans_raft_grain_state set (fillfactor = 20)",
-            "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
-        return server;
+        try
+        {
+            await server.ExecuteAsync(await schema.ReadToEndAsync(),
+                "alter table orleans_raft_grain_state set (fillfactor = 20)",
+                "alter database postgres set enable_seqscan = off", "alter database postgres set jit = off");
+            return server;
+        }
+        catch
+        {
+            await server.DisposeAsync();
+            throw;
+        }
     }
 
     private void StartSilo(ApplicationSilo silo)

@@ -61,7 +61,7 @@ internal sealed class CartClusters(string parentDirectory, int connections) : IA
     private Process StartSilo(CartSilo silo)
     {
         ProcessStartInfo info = ChildProcess.Self(CartSilo.StepName, JsonSerializer.Serialize(silo));
-        // This program has settings of its own. These are the defaults of an ASP.NET Core application; 46 is 70.
+        // This program has settings of its own. These are the defaults of an ASP.NET Core application, in hexadecimal.
         info.Environment.TryAdd("DOTNET_GCDynamicAdaptationMode", "1");
         info.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "46");
         return Start(info);
@@ -81,8 +81,8 @@ internal sealed class CartClusters(string parentDirectory, int connections) : IA
         {
             Process redis = Start(new ProcessStartInfo("redis-server", ["--bind", "127.0.0.1", "--port", $"{port}",
                 "--dir", _data.Path, "--save", "", "--appendonly", "yes", "--appendfsync", "always"]));
-            while (await redis.StandardOutput.ReadLineAsync(token) is { } line
-                && !line.Contains("Ready to accept connections", StringComparison.Ordinal)) continue;
+            while (!(await redis.StandardOutput.ReadLineAsync(token) ?? throw new BenchException("Redis did not start."))
+                .Contains("Ready to accept connections", StringComparison.Ordinal)) continue;
             _ = redis.StandardOutput.BaseStream.CopyToAsync(Stream.Null, token);
             return $"127.0.0.1:{port}";
         }

@@ -15,7 +15,7 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     private readonly IKvGrain?[] _grains = new IKvGrain?[GatewayKeys.Keys];
     private readonly IBundleGrain?[] _bundleGrains = new IBundleGrain?[GatewayKeys.Keys];
     private readonly IWitnessGrain?[] _witnessGrains = new IWitnessGrain?[GatewayKeys.Keys];
-    private readonly Slowness _slowness = new(attemptTimeout / 2, most: 4);
+    private readonly RecentDelays _delays = new(attemptTimeout / 2, most: 4);
 
     private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
 
@@ -64,11 +64,13 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     /// <summary>Waits until a call ends or its time is up. Does not throw; the call's task holds the outcome.</summary>
     public async Task EndAsync(Task call)
     {
-        TimeSpan began = Now, limit = attemptTimeout * _slowness.FactorAt(began);
+        TimeSpan began = Now, limit = attemptTimeout * _delays.FactorAt(began);
         await call.WaitAsync(limit)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (call.IsFaulted) ConnectionLog.Failed(logger, call.Exception!.InnerException!.Message);
         if (!call.IsCompleted) _ = LearnFromLateReplyAsync(call, began, limit);
+        // A raised limit stays up for as long as replies need it.
+        else if (limit > attemptTimeout && call.IsCompletedSuccessfully) _delays.Note(Now - began, Now);
     }
 
     /// <summary>
@@ -78,7 +80,7 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     private async Task LearnFromLateReplyAsync(Task call, TimeSpan began, TimeSpan limit)
     {
         await call.WaitAsync(2 * limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (call.IsCompletedSuccessfully) _slowness.Note(Now - began, Now);
+        if (call.IsCompletedSuccessfully) _delays.Note(Now - began, Now);
     }
 
     private IKvGrain GrainOf(int key) => _grains[key] ??= grains.GetGrain<IKvGrain>(key);

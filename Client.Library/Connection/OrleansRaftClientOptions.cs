@@ -8,7 +8,10 @@ public sealed class OrleansRaftClientOptions
     /// <summary>Deadline, batching and retries of calls.</summary>
     public KvClientOptions Client { get; set; } = new();
 
-    /// <summary>How long one try may take before another gateway is asked. Default 500 ms.</summary>
+    /// <summary>
+    /// How long one try may take before another gateway is asked. Default 500 ms. While replies come late, the client
+    /// waits up to four times as long.
+    /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long to wait for the cluster's status from one gateway. Default 2 s.</summary>

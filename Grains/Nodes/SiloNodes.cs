@@ -13,6 +13,9 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
 {
+    /// <summary>As far as a client's limit grows.</summary>
+    private const double MostSlowness = 4;
+
     private readonly ConcurrentDictionary<NodeName, SiloNode> _nodes = new();
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly IGrainFactory _grains;
@@ -90,7 +93,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     internal OrleansRaftOptions Options { get; }
 
     /// <summary>By how much the time limits of calls grow, because this silo has been running late.</summary>
-    internal double Slowness => Math.Min(FormedStore?.Slowness ?? 1, 4);
+    internal double Slowness => Math.Min(FormedStore?.Slowness ?? 1, MostSlowness);
 
     internal TimeSpan AttemptTimeout => Options.AttemptTimeout * Slowness;
 

@@ -83,7 +83,8 @@ public sealed class OrleansRaftOptions
 
     /// <summary>
     /// How long to wait for a group's answer to one request, or to requests that a client sent in one message. Default
-    /// 400 ms, which is less than the 500 ms that a client waits for this silo.
+    /// 400 ms, which is less than the 500 ms that a client waits for this silo. While the silo runs late, it waits up
+    /// to four times as long.
     /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromMilliseconds(400);
 

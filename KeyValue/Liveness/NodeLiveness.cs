@@ -27,13 +27,15 @@ internal interface INodeWatcher
 /// </param>
 internal sealed class NodeLiveness(TimeSpan timeout)
 {
+    private const long Never = long.MinValue;
+
     // The most time that one tick can add. A longer gap between ticks means that this node was paused.
     private readonly TimeSpan _longestStep = timeout / 4;
-    private readonly Slowness _slowness = new(timeout / 4, most: 8);
+    private readonly RecentDelays _delays = new(timeout / 4, most: 8);
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Peer> _peers = [];
     private readonly Dictionary<INodeWatcher, NodeName[]> _watches = [];
-    private TimeSpan? _lastTick;
+    private long _lastTick = Never;
     private TimeSpan _ran;
 
     /// <summary>Advances the clock, and marks peers that have timed out as suspected.</summary>
@@ -42,9 +44,9 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         List<INodeWatcher>? told = null;
         lock (_lock)
         {
-            TimeSpan step = now - (_lastTick ?? now);
-            _lastTick = now;
-            _slowness.Note(step, now);
+            TimeSpan step = SinceLastTick(now);
+            _delays.Note(step, now);
+            Volatile.Write(ref _lastTick, now.Ticks);
             _ran += step < _longestStep ? step : _longestStep;
             foreach (Peer peer in _peers.Values)
             {
@@ -63,9 +65,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     public double SlownessAt(TimeSpan now)
     {
         // After a pause, a replica may have its turn before the node's tick.
-        lock (_lock) _slowness.Note(now - (_lastTick ?? now), now);
-        return _slowness.FactorAt(now);
+        _delays.Note(SinceLastTick(now), now);
+        return _delays.FactorAt(now);
     }
+
+    private TimeSpan SinceLastTick(TimeSpan now) =>
+        Volatile.Read(ref _lastTick) is not Never and var last ? now - new TimeSpan(last) : TimeSpan.Zero;
 
     /// <summary>Records that a valid frame of any kind came from a node.</summary>
     public void Heard(NodeName node) => Note(node, life: null);

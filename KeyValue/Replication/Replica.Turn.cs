@@ -88,11 +88,13 @@ public sealed partial class Replica
     {
         Silence.Ticks.IsTickWaiting = false;
         if (AwaitsBase) return;
-        Core.Slowness = Host.Liveness.SlownessAt(Now);
         _storageWatch.Tick();
         Silence.Election.Update();
+        // The clock is read once, so that a pause counts for both.
+        TimeSpan now = Now;
+        Core.Slowness = Host.Liveness.SlownessAt(now);
         if (Silence.Election.IsWaiting) return;
-        Core.Tick(Now);
+        Core.Tick(now);
         Snapshots.Tick();
         _members.Tick();
         _campaigns.Tick(Core, Now);

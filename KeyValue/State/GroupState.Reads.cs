@@ -85,6 +85,11 @@ public sealed partial class GroupState
             answers.AddCounted(Rows.CountOf(scan.Family), next: []);
             return 0;
         }
+        if (scan.HasVersions && Level.Number < FeatureLevel.Versions)
+        {
+            answers.Add(AnswerStatus.Busy);
+            return 0;
+        }
         using IRowCursor cursor = Rows.Cursor(scan.Family);
         bool found = cursor.Seek(in scan);
         bool mustWait = locked is not null && (!found || cursor.HasReached(in scan, locked));

@@ -8,12 +8,12 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     // Invariant: at least one election timeout after the last message from the leader. Leases depend on this.
     private TimeSpan _refuseVotesUntil = start;
 
-    private (TimeSpan From, TimeSpan Length) _wait;
+    private (TimeSpan From, TimeSpan Length, bool IsHurried) _wait;
 
     /// <inheritdoc cref="RaftNode.Slowness"/>
     public double Slowness { get; set; } = 1;
 
-    public TimeSpan Deadline => _wait.From + (_wait.Length * Slowness);
+    public TimeSpan Deadline => _wait.From + (_wait.Length * (_wait.IsHurried ? 1 : Slowness));
 
     public bool IsDue(TimeSpan now) => now >= Deadline;
 
@@ -25,8 +25,11 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
     public void Restart(TimeSpan from)
     {
         ulong spread = _random.NextBelow((ulong)options.ElectionTimeout.Ticks);
-        _wait = (from, options.ElectionTimeout + TimeSpan.FromTicks((long)spread));
+        _wait = (from, options.ElectionTimeout + TimeSpan.FromTicks((long)spread), IsHurried: false);
     }
+
+    /// <summary>Until the next restart, the deadline does not depend on <see cref="Slowness"/>.</summary>
+    public void Hurry() => _wait.IsHurried = true;
 
     /// <summary>Restarts the timer, and refuses votes for one election timeout.</summary>
     public void HearLeader(TimeSpan now)

@@ -72,7 +72,7 @@ public sealed partial class RaftNode
 
     private void TickLeader()
     {
-        // A slow leader judges its followers as of an earlier moment.
+        // A slow leader waits Slowness election timeouts for answers.
         TimeSpan judged = _now - (_options.ElectionTimeout * (Slowness - 1));
         if (!Followers.HasJustWoken(judged) && !Followers.QuorumAnsweredLately(Voters, judged))
         {

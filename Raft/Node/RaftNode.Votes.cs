@@ -11,7 +11,10 @@ public sealed partial class RaftNode
 
     private void AnswerPreVote(ReplicaId from, PreVote request)
     {
-        bool granted = request.Term > Term && !HeardLeaderLately && IsUpToDate(request.Last);
+        bool isLeaderless = request.Term > Term && !HeardLeaderLately;
+        bool granted = isLeaderless && IsUpToDate(request.Last);
+        // Another replica misses the leader too, and cannot win while this one has the longer log.
+        if (isLeaderless && !granted) _election.Hurry();
         Send(from, new PreVoteReply(granted ? request.Term : Term, granted));
     }
 

@@ -46,7 +46,10 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             FactsOf = stored => rules.FactsOf(stored, options),
         };
         await states.Rows.Layout.RequireMovedAsync(token);
-        await states.Indexes.RegisterAsync(rules, token);
+        // Any other class was noted by a writer, or is a guess from stored JSON, which must not be noted.
+        if (value is not null && states.Classes.FindDeclared(address.Kind) is not null)
+            await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
+        else await states.Indexes.RegisterAsync(rules, token);
         RecordWrite write;
         try
         {
@@ -56,7 +59,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         {
             throw new AdministrationRefusedException(refused.Message);
         }
-        if (write.Applied && move is not null) await MirrorAsync(address, token);
+        if (write.Applied && move is not null) await MirrorAsync(address, rules, move, token);
         return write;
     }
 
@@ -97,12 +100,12 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         }
     }
 
-    private async Task MirrorAsync(StateAddress address, CancellationToken token)
+    private async Task MirrorAsync(StateAddress address, StateRules rules, IMovingStorage move, CancellationToken token)
     {
         try
         {
-            // This silo has the move and the class.
-            await states.TryMirrorAsync(address, token);
+            if (await states.IsMirroredAsync(address.Kind, token))
+                await states.MirrorAsync(address, rules, move, token);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
-using Orleans.Raft.Extensions;
 using Orleans.Serialization;
 using Orleans.Storage;
 
@@ -23,9 +22,10 @@ internal static class FormerSerializers
         };
 
     /// <remarks>
-    /// The binary format begins with the header of field 0, so the low three bits of its first byte are zero. JSON can
-    /// begin so with a blank, 0 or 8. Those bytes begin an object, whose last byte cannot end UTF-8.
+    /// The binary format begins with the header of field 0, so the low three bits of its first byte are zero. Only
+    /// three such bytes can begin JSON too. In the binary format they open an object, which ends with 0xE0. No UTF-8
+    /// text ends with that byte.
     /// </remarks>
-    private static bool IsBinary(ReadOnlySpan<byte> stored) =>
-        stored is [var first, ..] && (first & 7) == 0 && !JsonText.IsJson(stored);
+    private static bool IsBinary(ReadOnlySpan<byte> stored) => stored is [var first, ..] && (first & 7) == 0
+        && ((char)first is not (' ' or '0' or '8') || stored[^1] == 0xE0);
 }

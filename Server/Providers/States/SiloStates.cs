@@ -62,15 +62,23 @@ internal sealed class SiloStates(
     /// <returns>False if a move needs that, and this silo cannot do it.</returns>
     public async Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token)
     {
-        if (await Rows.Store.GetAsync(address.Kind.MirrorsKey, default, token) is null) return true;
+        if (!await IsMirroredAsync(address.Kind, token)) return true;
         // A silo that has the storage without the move shows that the move was given up.
         if (MoveOf(address.Kind) is not { } move) return OptionsOf(address.Kind) is not null;
         if (await FindRulesAsync(address.Kind, token) is not { } rules) return false;
+        await MirrorAsync(address, rules, move, token);
+        return true;
+    }
+
+    public async Task<bool> IsMirroredAsync(StateKind kind, CancellationToken token) =>
+        await Rows.Store.GetAsync(kind.MirrorsKey, default, token) is not null;
+
+    public async Task MirrorAsync(StateAddress address, StateRules rules, IMovingStorage move, CancellationToken token)
+    {
         if (await new StateBrowser(Rows.Store).FindIdAsync(address, token) is not ({ } type, { } key)
             || ProviderKeys.TextOf(address.Kind.Name) is not { } name)
             throw new InvalidDataException($"The store lacks the whole id or name of the state {address}.");
         await rules.MirrorAsync(move, new StateRecord(new(new GrainType(type), new IdSpan(key)), name), token);
-        return true;
     }
 
     /// <summary>Null if this silo does not have the index.</summary>

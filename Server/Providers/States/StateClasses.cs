@@ -70,7 +70,8 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
             ? RowFormat.Read(kind.ClassKey, row, reader => reader.ReadString())
             : null;
 
-    private Type? FindDeclared(StateKind kind)
+    /// <summary>Null unless a grain class declares the state.</summary>
+    public Type? FindDeclared(StateKind kind)
     {
         if (Array.Find(Declared, state => state.Kind == kind).Class is { } declared) return declared;
         return ProviderKeys.BytesOf(kind.Type) is [_, ..] type

@@ -36,12 +36,12 @@ public sealed class SerializerChangeTests(SharedCluster cluster)
     {
         var options = new OrleansRaftGrainStorageOptions
         {
-            GrainStorageSerializer = new PlainJson(),
-            FormerSerializerOf = stored => stored.Span.StartsWith("{\"$id\""u8) ? Json : null,
+            GrainStorageSerializer = new MarkedJson(),
+            FormerSerializerOf = stored => stored.Span[0] == MarkedJson.Mark ? null : Json,
         };
         List<int> state = [1, 2];
         Assert.Equal(state, options.Deserialize<List<int>>(Json.Serialize(state)));
-        Assert.Equal(state, options.Deserialize<List<int>>(new PlainJson().Serialize(state)));
+        Assert.Equal(state, options.Deserialize<List<int>>(new MarkedJson().Serialize(state)));
     }
 
     private void Check<T>(T state)
@@ -60,10 +60,12 @@ public sealed class SerializerChangeTests(SharedCluster cluster)
         }
     }
 
-    private sealed class PlainJson : IGrainStorageSerializer
+    private sealed class MarkedJson : IGrainStorageSerializer
     {
-        public BinaryData Serialize<T>(T? input) => new(JsonSerializer.SerializeToUtf8Bytes(input));
+        public const byte Mark = 1;
 
-        public T? Deserialize<T>(BinaryData input) => JsonSerializer.Deserialize<T>(input.ToMemory().Span);
+        public BinaryData Serialize<T>(T? input) => new((byte[])[Mark, .. JsonSerializer.SerializeToUtf8Bytes(input)]);
+
+        public T? Deserialize<T>(BinaryData input) => JsonSerializer.Deserialize<T>(input.ToMemory().Span[1..]);
     }
 }

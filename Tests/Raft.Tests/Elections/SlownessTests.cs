@@ -40,4 +40,16 @@ public sealed class SlownessTests
         cluster.Run(2.1);
         Assert.True(cluster[3].IsLeader);
     }
+
+    [Fact]
+    public void A_slow_follower_campaigns_soon_if_only_it_can_win()
+    {
+        Cluster cluster = new Cluster(3).Elect(1);
+        cluster[2].Node.Slowness = 8;
+        cluster.Cut(1, 3);
+        cluster.Commit("only two have this");
+        cluster.Crash(1);
+        cluster.Run(3.1);
+        Assert.True(cluster[2].IsLeader);
+    }
 }

@@ -9,13 +9,13 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="harmless">The longest delay that the usual timeout is good for.</param>
 /// <param name="most">The highest factor.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Slowness(TimeSpan harmless, double most)
+public sealed class RecentDelays(TimeSpan harmless, double most)
 {
     /// <summary>Every so often, a delay counts half as much. So one pause is soon forgotten.</summary>
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(4);
 
     // Null while no delay counts. Of two threads that note delays at once, either may win.
-    private volatile Peak? _peak;
+    private Peak? _peak;
 
     public void Note(TimeSpan delay, TimeSpan now)
     {
@@ -27,9 +27,9 @@ public sealed class Slowness(TimeSpan harmless, double most)
     /// <summary>From 1 to the highest factor.</summary>
     public double FactorAt(TimeSpan now)
     {
-        if (_peak is not { } peak) return 1;
+        if (Volatile.Read(ref _peak) is not { } peak) return 1;
         double factor = peak.Factor * Math.Pow(2, -Math.Max(0, (now - peak.At) / HalfLife));
-        if (factor <= 1) _peak = null;
+        if (factor <= 1) Interlocked.CompareExchange(ref _peak, null, peak);
         return Math.Max(1, factor);
     }
 
