@@ -97,7 +97,7 @@ internal sealed class CopyRun(
             && Interlocked.Increment(ref _failuresInARow) < MostFailuresInARow)
         {
             // The comparison counts a state that could not be copied.
-            Fail(listed, failure.Message.TrimEnd('.'), counts: !writes);
+            Fail(listed, Describe(failure), counts: !writes);
             return;
         }
         Volatile.Write(ref _failuresInARow, 0);
@@ -107,6 +107,11 @@ internal sealed class CopyRun(
             lock (_lock) _report = Count(_report, outcome, writes);
         if (outcome == PairOutcome.Different && !options.IsDryRun) Fail(listed, "it differs", counts: false);
     }
+
+    private static string Describe(Exception failure) => failure.InnerException is { } cause
+        && !failure.Message.Contains(cause.Message, StringComparison.Ordinal)
+            ? $"{failure.Message} {Describe(cause)}"
+            : failure.Message.TrimEnd('.');
 
     private static CopyReport Count(CopyReport report, PairOutcome outcome, bool writes) => outcome switch
     {
@@ -126,9 +131,9 @@ internal sealed class CopyRun(
         lock (_lock)
         {
             if (counts) _report = _report with { Failed = _report.Failed + 1 };
-            if (_report.Problems.Count < MostProblems)
-                _report =
-                    _report with { Problems = [.. _report.Problems, $"The state {listed.Description}: {reason}."] };
+            string problem = $"The state {listed.Description}: {reason}.";
+            if (_report.Problems.Count < MostProblems && !_report.Problems.Contains(problem))
+                _report = _report with { Problems = [.. _report.Problems, problem] };
         }
     }
 }

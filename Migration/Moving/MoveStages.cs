@@ -10,19 +10,6 @@ internal enum MoveDirection
     Out,
 }
 
-/// <summary>Which side has the current data. These numbers are stored, and a move only goes forward.</summary>
-internal enum MoveStage : byte
-{
-    /// <summary>Some silos may know only the other provider, so all use that one alone.</summary>
-    Prepared = 1,
-
-    /// <summary>Writes go to the store. What the store has never held is taken from the other provider.</summary>
-    Moving = 2,
-
-    /// <summary>The store has everything.</summary>
-    Finished = 3,
-}
-
 /// <summary>The rows by which all silos agree on the progress of one provider's move.</summary>
 /// <remarks>
 /// Invariant: a write that went to one side alone is acknowledged only if the stage still allowed that afterwards. So

@@ -29,6 +29,11 @@ internal sealed class SiloStates(
 
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () => new IndexRegistrar(this));
 
+    public UnfinishedMoves Moves => field ??= new(this);
+
+    private string[] Storages =>
+        field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
+
     public StateRules<T>? RulesOf<T>() => (StateRules<T>?)RulesOf(typeof(T));
 
     public StateRules? RulesOf(Type stateClass) => _rules.GetValueOrDefault(stateClass);
@@ -95,6 +100,7 @@ internal sealed class SiloStates(
 
     public async ValueTask<bool> HaveArrivedAsync(CancellationToken token)
     {
+        foreach (string storage in Storages) await Moves.RequireNoneAsync(storage, token);
         foreach (IArrivingStates source in arriving)
             if (!await source.HaveArrivedAsync(token)) return false;
         return true;

@@ -10,7 +10,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     public OrleansRaftGrainStorageOptions Options => options;
 
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
-        states.Rows.ReadAsync(states.AddressOf(provider, state), token);
+        ReadAsync(states.AddressOf(provider, state), token);
 
     /// <summary>Serializes a state and finds its values, before the grain can change it again.</summary>
     public StateChange Write<T>(StateRecord state, T? value) => ChangeOf(state.Serialize(value, options), value);
@@ -27,7 +27,16 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
             : PrepareAndChangeAsync(typeof(T), address, expected, change, token);
     }
 
-    public IStateRow RowOf(StateRecord state) => new Row(states.Rows, states.AddressOf(provider, state));
+    public IStateRow RowOf(StateRecord state) => new Row(this, states.Rows, states.AddressOf(provider, state));
+
+    private Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
+        states.Moves.IsChecked(provider) ? states.Rows.ReadAsync(address, token) : CheckAndReadAsync(address, token);
+
+    private async Task<StoredRecord?> CheckAndReadAsync(StateAddress address, CancellationToken token)
+    {
+        await states.Moves.RequireNoneAsync(provider, token);
+        return await states.Rows.ReadAsync(address, token);
+    }
 
     private async Task<RecordWrite> PrepareAndChangeAsync(
         Type stateClass, StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
@@ -59,9 +68,9 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     private Func<ReadOnlyMemory<byte>, StateFacts> FactsBy(StateRules rules) =>
         stored => rules.FactsOf(stored, options);
 
-    private sealed class Row(StateRows rows, StateAddress address) : IStateRow
+    private sealed class Row(StateStore store, StateRows rows, StateAddress address) : IStateRow
     {
-        public Task<StoredRecord?> ReadAsync(CancellationToken token) => rows.ReadAsync(address, token);
+        public Task<StoredRecord?> ReadAsync(CancellationToken token) => store.ReadAsync(address, token);
 
         public Task<StoredRecord?> FenceAsync(StoredRecord? read, long stamp, CancellationToken token) =>
             rows.FenceAsync(address, read, stamp, token);

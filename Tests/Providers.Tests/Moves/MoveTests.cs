@@ -84,6 +84,26 @@ public sealed class MoveTests
     }
 
     [RedisFact]
+    public async Task No_grain_begins_empty_when_the_move_is_taken_away_before_it_has_finished()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        _deployment = other.AddTo;
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        await User("cold").Write(new() { Age = 7 });
+        await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
+
+        await DeployAsync();
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => User("cold").Read());
+        Assert.Contains("has not finished", $"{refusal}");
+
+        await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
+        await Move.CopyInAsync(other.Source);
+        await Move.FinishAsync();
+        await DeployAsync();
+        Assert.Equal(7, (await User("cold").Read())!.Age);
+    }
+
+    [RedisFact]
     public async Task Expiry_and_changes_by_hand_reach_the_other_provider_during_a_move_out()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();

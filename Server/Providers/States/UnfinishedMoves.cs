@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Which side has the current data. These numbers are stored, and a move only goes forward.</summary>
+internal enum MoveStage : byte
+{
+    /// <summary>Some silos may know only the other provider, so all use that one alone.</summary>
+    Prepared = 1,
+
+    /// <summary>Writes go to the store. What the store has never held is taken from the other provider.</summary>
+    Moving = 2,
+
+    /// <summary>The store has everything.</summary>
+    Finished = 3,
+}
+
+/// <summary>
+/// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
+/// empty, and their first writes would hide the old states for good.
+/// </summary>
+internal sealed class UnfinishedMoves(SiloStates states)
+{
+    private readonly ConcurrentDictionary<string, bool> _checked = [];
+
+    public bool IsChecked(string storage) => _checked.ContainsKey(storage);
+
+    public async Task RequireNoneAsync(string storage, CancellationToken token)
+    {
+        if (IsChecked(storage)) return;
+        var any = new StateKind(states.Rows.Service, ProviderKeys.Part(storage), "", "");
+        if (states.MoveOf(any) is null && await states.Rows.Store.GetAsync(any.MoveStageKey, default, token)
+            is { Span: not [(byte)MoveStage.Finished] })
+        {
+            throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
+                + "states may be missing. Start the silos with the old provider and MoveIntoOrleansRaft again, and "
+                + "finish it.");
+        }
+        _checked[storage] = true;
+    }
+}
