@@ -80,11 +80,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
             // The page must also show a cluster that cannot serve.
-            if (endpoints.Http is { } http)
-            {
-                _web = await SiloWeb.StartAsync(host.Services, http);
-                await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
-            }
+            await StartWebAsync(host.Services, endpoints);
             await ServeAsync(host.Services.GetRequiredService<SiloNodes>(), cancellationToken);
             await host.Services.GetRequiredService<SiloRestore>().EnsureAsync(cancellationToken);
             return null;
@@ -119,6 +115,13 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             return Refuse("Start", $"{settings.Name} with data in "
                 + $"{settings.Storage.StoreDirectoryOf(settings.Name)}: {RootOf(failure).Message}");
         }
+    }
+
+    private async Task StartWebAsync(IServiceProvider services, SiloEndpoints endpoints)
+    {
+        if (endpoints.Http is not { } http) return;
+        _web = await SiloWeb.StartAsync(services, http);
+        await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
     }
 
     /// <summary>Waits until the silo serves, and holds the replicas that the cluster lacks.</summary>

@@ -79,7 +79,8 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     /// </summary>
     private async Task LearnFromLateReplyAsync(Task call, TimeSpan began, TimeSpan limit)
     {
-        await call.WaitAsync(2 * limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await call.WaitAsync(2 * limit)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (call.IsCompletedSuccessfully) _delays.Note(Now - began, Now);
     }
 

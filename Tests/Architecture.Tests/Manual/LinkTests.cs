@@ -7,7 +7,8 @@ namespace Orleans.Raft.Architecture.Tests;
 public sealed partial class LinkTests
 {
     /// <summary>Folders that builds, editors and local runs make.</summary>
-    private static readonly string[] NotSources = [".git", ".vs", "bin", "obj", "data", "run", "TestResults"];
+    private static readonly string[] NotSources =
+        [".git", ".vs", "bin", "obj", "data", "run", "TestResults", "node_modules"];
 
     private static readonly string[] Files =
     [

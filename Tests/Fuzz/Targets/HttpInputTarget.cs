@@ -33,7 +33,7 @@ internal sealed class HttpInputTarget : FuzzTarget
                 0 => Wire.Unescape(text),
                 1 => Wire.FromBase64("key", text).Length,
                 2 => new Preconditions(new DefaultHttpContext { Request = { Headers = { IfMatch = text } } }.Request),
-                3 => TransactionRoute.Build(Wire.Parse<TransactionBody>(bytes), store: null!),
+                3 => TransactionRoute.Build(Wire.Parse<TransactionBody>(bytes), new FuzzStore()),
                 _ => IndexRoutes.Parse("equals", bytes),
             });
         }
