@@ -30,7 +30,8 @@ internal sealed class UnfinishedMoves(SiloStates states)
     {
         if (IsChecked(storage)) return;
         var any = new StateKind(states.Rows.Service, ProviderKeys.Part(storage), "", "");
-        if (states.MoveOf(any) is null && await states.Rows.Store.GetAsync(any.MoveStageKey, default, token)
+        bool lacksMove = states.OptionsOf(any) is not null && states.MoveOf(any) is null;
+        if (lacksMove && await states.Rows.Store.GetAsync(any.MoveStageKey, default, token)
             is { Span: not [(byte)MoveStage.Finished] })
         {
             throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
