@@ -21,11 +21,7 @@ internal readonly record struct StateKind(string Service, string Provider, strin
     /// <summary>The row that names the states' class, unless a grain class without type parameters shows it.</summary>
     public byte[] ClassKey => ProviderKeys.Encode($"{Prefix}class");
 
-    /// <summary>The row that says that the provider's states move out, so that changes must reach both sides.</summary>
-    public byte[] MirrorsKey => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/mirrors");
-
-    /// <summary>The row that says how far the provider's move has come.</summary>
-    public byte[] MoveStageKey => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/stage");
+    public MoveKeys Move => new(Service, Provider);
 
     /// <summary>A bucket's guard lies right before its states, so that one group almost always has both.</summary>
     public byte[] GuardKey(int bucket) => ProviderKeys.Encode($"{Root}{Service}/{Provider}/{Type}/{Name}/{bucket:x3}");

@@ -79,12 +79,12 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
         if (deadline?.At <= now)
         {
             // During a move out, the state stays in the queue until the other provider has lost it too.
-            bool mirrors = await rows.Store.GetAsync(address.Kind.MirrorsKey, default, token) is not null;
+            bool mirrors = await rows.Store.GetAsync(address.Kind.Move.Mirrors, default, token) is not null;
             await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks), new StateChange(null, Expiring)
             {
                 KeepsRow = deadline.KeepsRow || mirrors,
                 Require = change =>
-                    _ = mirrors ? change.Put(queued.Key, queued.Value) : change.RequireAbsent(address.Kind.MirrorsKey),
+                    _ = mirrors ? change.Put(queued.Key, queued.Value) : change.RequireAbsent(address.Kind.Move.Mirrors),
             }, token);
             return;
         }

@@ -25,7 +25,7 @@ internal sealed class CopyRun(
     {
         if (!options.IsDryRun)
         {
-            byte[] placeKey = stages.Key($"place/{source}");
+            byte[] placeKey = stages.Keys.Of($"place/{source}");
             string? after = await store.GetAsync(placeKey, default, token) is { } row
                 ? RowFormat.Read(placeKey, row, reader => reader.ReadString())
                 : null;

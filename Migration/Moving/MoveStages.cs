@@ -25,7 +25,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveDirection Direction => direction;
 
-    public string Prefix { get; } = ProviderKeys.Prefix("moves", services.GetCluster().ServiceId, name);
+    public MoveKeys Keys { get; } = new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
 
     /// <summary>The provider's states in the store.</summary>
     public StateFilter States { get; } =
@@ -36,16 +36,12 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     private IKeyValueStore Store => field ??= services.GetStore();
 
-    private byte[] StageKey => Key("stage");
-
-    public byte[] Key(string row) => ProviderKeys.Encode(Prefix + row);
-
     public async Task<MoveStage> ReadAsync(CancellationToken token)
     {
         if (_isFinished) return MoveStage.Finished;
-        MoveStage stage = await Store.GetAsync(StageKey, default, token) is not { } row ? await CreateAsync(token)
+        MoveStage stage = await Store.GetAsync(Keys.Stage, default, token) is not { } row ? await CreateAsync(token)
             : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
-            : throw RowFormat.Unreadable(StageKey);
+            : throw RowFormat.Unreadable(Keys.Stage);
         if (direction == MoveDirection.In && !_hasLeftPrepared && stage > MoveStage.Prepared
             && await MirrorsAsync(token))
             throw Outdated();
@@ -63,7 +59,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     /// <summary>Whether a write to the store must reach the other provider too before it is acknowledged.</summary>
     public async ValueTask<bool> MirrorsAsync(CancellationToken token)
     {
-        if (!_mirrors && await Store.GetAsync(Key("mirrors"), default, token) is not null) _mirrors = true;
+        if (!_mirrors && await Store.GetAsync(Keys.Mirrors, default, token) is not null) _mirrors = true;
         return _mirrors;
     }
 
@@ -75,16 +71,16 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     {
         await ReadAsync(token);
         if (direction == MoveDirection.In) await AdvanceAsync(MoveStage.Prepared, MoveStage.Moving, token);
-        else await Store.PutAsync(Key("mirrors"), Present, cancellationToken: token);
+        else await Store.PutAsync(Keys.Mirrors, Present, cancellationToken: token);
     }
 
     public Task NoteComparedAsync(CancellationToken token) =>
-        Store.PutAsync(Key("compared"), Present, cancellationToken: token);
+        Store.PutAsync(Keys.Of("compared"), Present, cancellationToken: token);
 
     /// <returns>False if no comparison has found everything in the store.</returns>
     public async Task<bool> TryFinishAsync(CancellationToken token)
     {
-        if (await Store.GetAsync(Key("compared"), default, token) is null) return false;
+        if (await Store.GetAsync(Keys.Of("compared"), default, token) is null) return false;
         await AdvanceAsync(MoveStage.Moving, MoveStage.Finished, token);
         return true;
     }
@@ -104,7 +100,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     }
 
     /// <summary>After the move, rows are deleted for good. A delayed import must not bring one back.</summary>
-    public void RequireMoving(StoreTransaction import) => import.RequireValue(StageKey, Encode(MoveStage.Moving));
+    public void RequireMoving(StoreTransaction import) => import.RequireValue(Keys.Stage, Encode(MoveStage.Moving));
 
     private static byte[] Encode(MoveStage stage) => [(byte)stage];
 
@@ -115,7 +111,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     private Task<CompareAndSetResult> AdvanceAsync(MoveStage? from, MoveStage to, CancellationToken token) =>
         Store.CompareAndSetAsync(
-            StageKey, from is { } stage ? Encode(stage) : null, Encode(to), cancellationToken: token);
+            Keys.Stage, from is { } stage ? Encode(stage) : null, Encode(to), cancellationToken: token);
 
     private async Task<MoveStage> CreateAsync(CancellationToken token)
     {
@@ -125,7 +121,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         {
             await AdvanceAsync(null, direction == MoveDirection.In ? MoveStage.Prepared : MoveStage.Finished, token);
         }
-        else if (await Store.GetAsync(StageKey, default, token) is null)
+        else if (await Store.GetAsync(Keys.Stage, default, token) is null)
         {
             throw Outdated();
         }

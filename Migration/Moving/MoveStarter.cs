@@ -66,7 +66,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
     }
 
     private byte[] KeyOf(SiloAddress silo) =>
-        _stages.Key($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");
+        _stages.Keys.Of($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");
 
     [LoggerMessage(420, LogLevel.Information, "The move of the grain storage '{Name}' has not begun. {Reason}")]
     private static partial void LogWaiting(ILogger logger, string name, string reason);

@@ -76,7 +76,7 @@ internal sealed class SiloStates(
     }
 
     public async Task<bool> IsMirroredAsync(StateKind kind, CancellationToken token) =>
-        await Rows.Store.GetAsync(kind.MirrorsKey, default, token) is not null;
+        await Rows.Store.GetAsync(kind.Move.Mirrors, default, token) is not null;
 
     public async Task MirrorAsync(StateAddress address, StateRules rules, IMovingStorage move, CancellationToken token)
     {

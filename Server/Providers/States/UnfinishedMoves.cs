@@ -31,7 +31,7 @@ internal sealed class UnfinishedMoves(SiloStates states)
         if (IsChecked(storage)) return;
         var any = new StateKind(states.Rows.Service, ProviderKeys.Part(storage), "", "");
         bool lacksMove = states.OptionsOf(any) is not null && states.MoveOf(any) is null;
-        if (lacksMove && await states.Rows.Store.GetAsync(any.MoveStageKey, default, token)
+        if (lacksMove && await states.Rows.Store.GetAsync(any.Move.Stage, default, token)
             is { Span: not [(byte)MoveStage.Finished] })
         {
             throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
