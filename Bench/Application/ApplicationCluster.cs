@@ -62,12 +62,7 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     public async ValueTask DisposeAsync()
     {
         _client?.Dispose();
-        foreach (Process silo in _silos)
-        {
-            silo.Kill();
-            await silo.WaitForExitAsync();
-            silo.Dispose();
-        }
+        await ChildProcess.KillAllAsync(_silos);
         if (_server is not null) await _server.DisposeAsync();
         _data.Dispose();
     }

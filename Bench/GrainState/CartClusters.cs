@@ -48,12 +48,7 @@ internal sealed class CartClusters(string parentDirectory, int connections) : IA
 
     public async ValueTask DisposeAsync()
     {
-        foreach (Process process in _processes)
-        {
-            process.Kill();
-            await process.WaitForExitAsync();
-            process.Dispose();
-        }
+        await ChildProcess.KillAllAsync(_processes);
         if (_database is not null) await _database.DisposeAsync();
         _data.Dispose();
     }

@@ -68,6 +68,17 @@ internal static class ChildProcess
         }
     }
 
+    /// <summary>Kills the processes, waits for their end, and disposes them.</summary>
+    public static async Task KillAllAsync(IEnumerable<Process> processes)
+    {
+        foreach (Process process in processes)
+        {
+            process.Kill();
+            await process.WaitForExitAsync();
+            process.Dispose();
+        }
+    }
+
     private static Process Start(ProcessStartInfo info, string name)
     {
         try
