@@ -57,7 +57,7 @@ internal sealed class KvArguments
             _gateways, _database, _clusterId, _connectWithin, _noColor, _verbose, _command,
         };
         foreach (Option option in _security.Options) Root.Options.Add(option);
-        ProgramHelp.Extend(Root, HelpCommand.Overview, "kv [options] [<command>...]");
+        ProgramHelp.Extend(Root, () => HelpCommand.Overview(isEmbedded: false), "kv [options] [<command>...]");
     }
 
     public RootCommand Root { get; }

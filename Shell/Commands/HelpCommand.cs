@@ -52,10 +52,12 @@ internal sealed class HelpCommand : ShellCommand
     }
 
     /// <summary>The list of commands for a program's <c>--help</c>.</summary>
-    public static string Overview()
+    /// <param name="isEmbedded">If false, the commands that only the embedded host can run are left out.</param>
+    public static string Overview(bool isEmbedded)
     {
         int width = CommandTable.Names.Max(name => name.Length);
-        IEnumerable<string> lines = CommandTable.All.Select(one => $"  {one.Name.PadRight(width)}  {one.Summary}");
+        IEnumerable<string> lines = CommandTable.All.Where(one => isEmbedded || one is not (FaultCommand or HealCommand))
+            .Select(one => $"  {one.Name.PadRight(width)}  {one.Summary}");
         return $"Commands:\n{string.Join('\n', lines)}\n\n"
             + "After a command, --help explains it, and --json prints its result as JSON.";
     }

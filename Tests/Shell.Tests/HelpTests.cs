@@ -12,7 +12,9 @@ public sealed class HelpTests
             string help = await RunOfflineAsync(0, command.Name, "--help");
             Assert.StartsWith($"{command.Usage}\n{command.Summary}\n", help);
             Assert.Equal(help, await RunOfflineAsync(0, "help", command.Name));
-            Assert.Contains($"\n  {command.Name} ", HelpCommand.Overview());
+            Assert.Contains($"\n  {command.Name} ", HelpCommand.Overview(isEmbedded: true));
+            Assert.Equal(command.Name is not ("kill" or "start" or "isolate" or "heal"),
+                HelpCommand.Overview(isEmbedded: false).Contains($"\n  {command.Name} ", StringComparison.Ordinal));
         }
     }
 

@@ -81,8 +81,8 @@ internal sealed class StateQueries(SiloStates states)
         { Stage: IndexStage.Building } => throw new UnavailableException(
             $"The index '{shape.Name}' is being built, and has {index.Visited} states so far. Try again."),
         null => throw new InvalidOperationException($"The index '{shape.Name}' has been dropped."),
-        _ => throw new InvalidOperationException($"The build of the index '{shape.Name}' has met {index.ProblemCount} "
-            + $"problems. Mend them, and run: kv state rebuild {shape.Name}. "
+        _ => throw new InvalidOperationException($"The build of the index '{shape.Name}' has met problems "
+            + $"({index.ProblemCount}). Mend them, and run: kv state rebuild {shape.Name}. "
             + $"{string.Join(' ', index.Problems.Take(3))}"),
     };
 

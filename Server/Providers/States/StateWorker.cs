@@ -149,7 +149,7 @@ internal sealed partial class StateWorker(
     [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
     private static partial void LogBuilt(ILogger logger, string index, long count);
 
-    [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met {Count} "
-        + "problems. Mend them, and rebuild it. {Problems}")]
+    [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met problems "
+        + "({Count}). Mend them, and rebuild it. {Problems}")]
     private static partial void LogProblems(ILogger logger, string index, long count, string problems);
 }
