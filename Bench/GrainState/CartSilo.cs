@@ -16,6 +16,9 @@ internal enum CartStorage
     AdoNet,
     RaftBinary,
     RedisBinary,
+
+    /// <summary>The store with Orleans' own grain directory, which the rivals use too.</summary>
+    RaftWithoutDirectory,
 }
 
 /// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has its own.</param>
@@ -75,16 +78,21 @@ internal sealed record CartSilo(CartStorage Storage, int Number, int[] Ports, st
     {
         if (Storage is CartStorage.RaftBinary or CartStorage.RedisBinary)
             silo.Services.AddSingleton<IGrainStorageSerializer, OrleansGrainStorageSerializer>();
-        if (Storage is CartStorage.Raft or CartStorage.RaftBinary)
-        {
-            silo.UseOrleansRaft(options =>
-            {
-                (options.Name, options.DataDirectory) = ($"silo-{Number}", Path.Combine(Server, $"{Storage}-{Number}"));
-                options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
-                (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
-            });
-            return;
-        }
+        if (Storage is CartStorage.Raft or CartStorage.RaftBinary) silo.UseOrleansRaft(ConfigureStore);
+        else if (Storage == CartStorage.RaftWithoutDirectory)
+            silo.UseOrleansRaftClustering(ConfigureStore).AddOrleansRaftGrainStorageAsDefault();
+        else ConfigureRival(silo);
+    }
+
+    private void ConfigureStore(OrleansRaftSiloOptions options)
+    {
+        (options.Name, options.DataDirectory) = ($"silo-{Number}", Path.Combine(Server, $"{Storage}-{Number}"));
+        options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
+        (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
+    }
+
+    private void ConfigureRival(ISiloBuilder silo)
+    {
         silo.UseLocalhostClustering(Ports[Number], 0, new IPEndPoint(IPAddress.Loopback, Ports[0]), $"{Storage}");
         if (Storage == CartStorage.AdoNet)
             silo.AddAdoNetGrainStorageAsDefault(

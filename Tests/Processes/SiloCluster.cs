@@ -12,7 +12,6 @@ public sealed class SiloCluster : IDisposable
 
     private static readonly TimeSpan ReadyDeadline = TimeSpan.FromSeconds(120);
 
-    private readonly string _assembly = ProgramFiles.Find("Silo");
     private readonly string _directory;
     private readonly IReadOnlyList<SiloSeat> _seats;
     private readonly int _formed;
@@ -131,7 +130,8 @@ public sealed class SiloCluster : IDisposable
         _silos[index]?.Dispose();
         (IReadOnlyList<string> entrance, string data) =
             _disks.GetValueOrDefault(index, (_seats[index].Entrance, Path.Combine(_directory, "data")));
-        ProcessStartInfo start = ProgramFiles.Command(_otherAssemblies.GetValueOrDefault(index, _assembly),
+        string assembly = _otherAssemblies.GetValueOrDefault(index) ?? ProgramFiles.Find("Silo");
+        ProcessStartInfo start = ProgramFiles.Command(assembly,
         [
             "--name", name, "--data", data, "--membership", Path.Combine(_directory, "membership.json"),
             .. _seats[index].Arguments, .. PartOf(index), .. _arguments, .. _ownArguments.GetValueOrDefault(index, []),
