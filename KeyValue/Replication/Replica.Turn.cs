@@ -89,10 +89,11 @@ public sealed partial class Replica
         Silence.Ticks.IsTickWaiting = false;
         if (AwaitsBase) return;
         _storageWatch.Tick();
-        Silence.Election.Update();
-        // The clock is read once, so that a pause counts for both.
+        // The clock is read once, so that a pause which the core sees has also raised its slowness.
         TimeSpan now = Now;
+        // The election queue must judge the same deadline as the core, so this comes first.
         Core.Slowness = Host.Liveness.SlownessAt(now);
+        Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
         Core.Tick(now);
         Snapshots.Tick();

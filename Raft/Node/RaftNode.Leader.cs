@@ -70,10 +70,12 @@ public sealed partial class RaftNode
         _leading.NoteAppended(payload.Length);
     }
 
+    /// <summary>The moment for which answers are judged, so that a slow leader waits Slowness timeouts.</summary>
+    private TimeSpan AnswersJudgedAt => _now - (_options.ElectionTimeout * (Slowness - 1));
+
     private void TickLeader()
     {
-        // A slow leader waits Slowness election timeouts for answers.
-        TimeSpan judged = _now - (_options.ElectionTimeout * (Slowness - 1));
+        TimeSpan judged = AnswersJudgedAt;
         if (!Followers.HasJustWoken(judged) && !Followers.QuorumAnsweredLately(Voters, judged))
         {
             BecomeFollower(Term, ReplicaId.None);

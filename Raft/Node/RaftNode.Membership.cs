@@ -46,7 +46,7 @@ public sealed partial class RaftNode
         if (Role != Role.Leader) return Refused(MembershipOutcome.NotLeader, $"{Id} does not lead.");
         if (CommitIndex < _leading.NoOpIndex && !_faults.Has(FaultPoint.ChangeBeforeOwnTermCommitted))
             return Refused(MembershipOutcome.NotReady, $"{Id} has committed nothing in {Term} yet.");
-        if (Followers.HasJustWoken(_now) && !Followers.QuorumAnsweredLately(Voters, _now))
+        if (Followers.HasJustWoken(AnswersJudgedAt) && !Followers.QuorumAnsweredLately(Voters, _now))
             return Refused(MembershipOutcome.NotReady, $"{Id} was silent, and no quorum has answered it since.");
         bool isUnderWay = !IsConfigurationCommitted || Configuration.IsJoint;
         if (isUnderWay && !_faults.Has(FaultPoint.TwoChangesInFlight))

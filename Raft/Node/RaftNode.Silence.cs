@@ -50,7 +50,7 @@ public sealed partial class RaftNode
     /// <summary>
     /// Reports that the leader's node may be down or has restarted. A silent follower wakes and campaigns within an
     /// election timeout unless it hears the leader. This wait is shorter than usual, because the node has already been
-    /// quiet for one timeout.
+    /// quiet for one timeout. A <see cref="Slowness"/> above 1 lengthens it, as it does for a follower that is awake.
     /// </summary>
     public void SuspectLeader(TimeSpan now)
     {

@@ -92,13 +92,14 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// How many times longer than usual this replica waits before it campaigns, or gives up leading for lack of
-    /// answers. At least 1. The driver raises it while its own process runs late. Leases and the refusal of votes do
+    /// answers: 1 to 1,000. The driver raises it while its own process runs late. Leases and the refusal of votes do
     /// not depend on it, so the replicas of a group need not agree on it.
     /// </summary>
     public double Slowness
     {
         get => _election.Slowness;
-        set => _election.Slowness = value >= 1 ? value : throw new ArgumentOutOfRangeException(nameof(value));
+        set => _election.Slowness =
+            value is >= 1 and <= 1000 ? value : throw new ArgumentOutOfRangeException(nameof(value));
     }
 
     internal RaftLog Log => _log;

@@ -19,6 +19,19 @@ public sealed class SlownessTests
     }
 
     [Fact]
+    public void A_slow_leader_that_wakes_alone_accepts_no_membership_change_for_as_long_as_it_leads()
+    {
+        Cluster cluster = new Cluster(3).Elect(1).FallSilent();
+        cluster.Run(20);
+        cluster[1].Node.Slowness = 4;
+        cluster.Isolate(1);
+        var change = new MembershipChange { Remove = [R(3)] };
+        Assert.Equal(MembershipOutcome.NotReady, cluster[1].Node.ChangeMembership(change, cluster.Now).Outcome);
+        cluster.Run(2);
+        Assert.Equal(MembershipOutcome.NotReady, cluster[1].Node.ChangeMembership(change, cluster.Now).Outcome);
+    }
+
+    [Fact]
     public void Slow_followers_keep_a_leader_that_they_do_not_hear_for_a_while()
     {
         Cluster cluster = new Cluster(3).Elect(1);
