@@ -76,7 +76,8 @@ internal sealed class CartClusters(string parentDirectory, int connections) : IA
         {
             Process redis = Start(new ProcessStartInfo("redis-server", ["--bind", "127.0.0.1", "--port", $"{port}",
                 "--dir", _data.Path, "--save", "", "--appendonly", "yes", "--appendfsync", "always"]));
-            while (!(await redis.StandardOutput.ReadLineAsync(token) ?? throw new BenchException("Redis did not start."))
+            while (!(await redis.StandardOutput.ReadLineAsync(token)
+                    ?? throw new BenchException("Redis did not start."))
                 .Contains("Ready to accept connections", StringComparison.Ordinal)) continue;
             _ = redis.StandardOutput.BaseStream.CopyToAsync(Stream.Null, token);
             return $"127.0.0.1:{port}";

@@ -1,6 +1,7 @@
 namespace Orleans.Raft.Extensions;
 
-/// <summary>The rows about one provider's move into the store or out of it. Both members are parts of keys.</summary>
+/// <summary>The rows about one provider's move into the store or out of it.</summary>
+/// <remarks>Both names are already escaped by <see cref="ProviderKeys.Part(string)"/>.</remarks>
 internal readonly record struct MoveKeys(string Service, string Provider)
 {
     /// <summary>The row that says how far the move has come.</summary>

@@ -84,7 +84,9 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
             {
                 KeepsRow = deadline.KeepsRow || mirrors,
                 Require = change =>
-                    _ = mirrors ? change.Put(queued.Key, queued.Value) : change.RequireAbsent(address.Kind.Move.Mirrors),
+                    _ = mirrors
+                        ? change.Put(queued.Key, queued.Value)
+                        : change.RequireAbsent(address.Kind.Move.Mirrors),
             }, token);
             return;
         }

@@ -56,7 +56,8 @@ internal sealed class HelpCommand : ShellCommand
     public static string Overview(bool isEmbedded)
     {
         int width = CommandTable.Names.Max(name => name.Length);
-        IEnumerable<string> lines = CommandTable.All.Where(one => isEmbedded || one is not (FaultCommand or HealCommand))
+        IEnumerable<string> lines = CommandTable.All
+            .Where(one => isEmbedded || one is not (FaultCommand or HealCommand))
             .Select(one => $"  {one.Name.PadRight(width)}  {one.Summary}");
         return $"Commands:\n{string.Join('\n', lines)}\n\n"
             + "After a command, --help explains it, and --json prints its result as JSON.";
