@@ -291,8 +291,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public string? DescribeStall()
     {
         TimeSpan stall = Storage.StalledFor;
-        // A process that runs late also hears of its flushes late.
-        if (stall < _options.Replica.StallLimit + (_options.Replica.ElectionTimeout * (Slowness - 1))) return null;
+        if (stall < _options.Replica.StallLimit) return null;
         return Storage.WaitsFor is { } why
             ? string.Create(CultureInfo.InvariantCulture,
                 $"{Name} has waited for its storage for {stall.TotalSeconds:F1} s: {why}")
