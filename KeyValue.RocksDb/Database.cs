@@ -11,40 +11,75 @@ internal sealed class Database : IDisposable
 {
     private const int FirstCacheBytes = 8 << 20;
 
+    private static readonly TimeSpan QuietWithin = TimeSpan.FromMilliseconds(50);
+
     private readonly Lock _lock = new();
+
+    // Held while the handle is closed or opened.
+    private readonly Lock _handleLock = new();
     private readonly HashSet<IDatabasePart> _parts = [];
     private int _calls;
     private bool _isClosed;
+    private bool _isReopening;
 
-    private Database(string directory, nint handle, nint cache) =>
-        (Directory, Handle, Cache) = (directory, handle, cache);
+    private Database(string directory, nint cache, long writeBufferBytes) =>
+        (Directory, Cache, WriteBufferBytes) = (directory, cache, writeBufferBytes);
 
     public string Directory { get; }
 
-    public nint Handle { get; }
+    /// <summary>Valid only within a call.</summary>
+    public nint Handle { get; private set; }
 
     public nint Cache { get; }
+
+    public long WriteBufferBytes { get; }
 
     /// <remarks>RocksDB flushes what it recovers from its own log, so all that it then reads is durable.</remarks>
     public static Database Open(string directory, long writeBufferBytes, bool creates)
     {
-        nint cache = Native.rocksdb_cache_create_lru(FirstCacheBytes);
+        var database = new Database(directory, Native.rocksdb_cache_create_lru(FirstCacheBytes), writeBufferBytes);
         try
         {
-            if (!creates && !File.Exists(Path.Combine(directory, "CURRENT")))
-                throw EngineDamage.Found("the file CURRENT is missing");
-            nint options = DatabaseOptions.Create(directory, cache, writeBufferBytes, creates), error = 0;
-            nint handle = Native.rocksdb_open(options, directory, ref error);
-            Native.rocksdb_options_destroy(options);
-            Native.Check(error, directory);
-            return new Database(directory, handle, cache);
+            return FileShortage.Run(() => database.OpenHandle(creates));
         }
         catch
         {
-            Native.rocksdb_cache_destroy(cache);
+            Native.rocksdb_cache_destroy(database.Cache);
             throw;
         }
     }
+
+    /// <summary>
+    /// Closes the database and opens it again, which is the only way to clear an error that RocksDB takes for fatal.
+    /// Calls wait meanwhile. Do not call it within a call.
+    /// </summary>
+    /// <returns>False if nothing was done, because a snapshot or cursor is open.</returns>
+    /// <exception cref="IOException">The database stays closed.</exception>
+    public bool TryReopen()
+    {
+        Interlocked.Exchange(ref _isReopening, true);
+        try
+        {
+            if (!SpinWait.SpinUntil(() => Volatile.Read(ref _calls) == 0, QuietWithin)) return false;
+            lock (_lock)
+                if (_parts.Any(part => part.HoldsData)) return false;
+            while (!TryReplaceHandle()) Thread.Sleep(QuietWithin);
+            return true;
+        }
+        catch (IOException)
+        {
+            BeginClosing();
+            throw;
+        }
+        finally
+        {
+            Volatile.Write(ref _isReopening, false);
+        }
+    }
+
+    /// <summary>Reads a number that RocksDB keeps. Call it within a call.</summary>
+    public long Property(string name) =>
+        Native.rocksdb_property_int(Handle, $"rocksdb.{name}", out ulong value) == 0 ? (long)value : 0;
 
     /// <summary>Keeps the database open until the result is disposed.</summary>
     /// <exception cref="FencedException">The database is closed.</exception>
@@ -75,9 +110,13 @@ internal sealed class Database : IDisposable
     public void Dispose()
     {
         BeginClosing();
-        // These end the calls that wait for a compaction.
-        Native.rocksdb_disable_manual_compaction(Handle);
-        Native.rocksdb_cancel_all_background_work(Handle, waits: 0);
+        using Lock.Scope handle = _handleLock.EnterScope();
+        if (Handle != 0)
+        {
+            // These end the calls that wait for a compaction.
+            Native.rocksdb_disable_manual_compaction(Handle);
+            Native.rocksdb_cancel_all_background_work(Handle, waits: 0);
+        }
         SpinWait.SpinUntil(() => Volatile.Read(ref _calls) == 0);
         lock (_lock)
         {
@@ -85,16 +124,56 @@ internal sealed class Database : IDisposable
             foreach (IDatabasePart part in _parts.OrderBy(part => part is not IEngineCursor)) part.Free();
             _parts.Clear();
         }
-        Native.rocksdb_close(Handle);
+        CloseHandle();
         Native.rocksdb_cache_destroy(Cache);
     }
 
     private bool TryEnter()
     {
-        Interlocked.Increment(ref _calls);
-        if (!Volatile.Read(ref _isClosed)) return true;
-        Interlocked.Decrement(ref _calls);
-        return false;
+        while (true)
+        {
+            Interlocked.Increment(ref _calls);
+            if (!Volatile.Read(ref _isReopening) && !Volatile.Read(ref _isClosed)) return true;
+            Interlocked.Decrement(ref _calls);
+            if (Volatile.Read(ref _isClosed)) return false;
+            Thread.Sleep(1);
+        }
+    }
+
+    private Database OpenHandle(bool creates)
+    {
+        if (!creates && !File.Exists(Path.Combine(Directory, "CURRENT")))
+            throw EngineDamage.Found("the file CURRENT is missing");
+        nint options = DatabaseOptions.Create(Directory, Cache, WriteBufferBytes, creates), error = 0;
+        Handle = Native.rocksdb_open(options, Directory, ref error);
+        Native.rocksdb_options_destroy(options);
+        Native.Check(error, Directory);
+        return this;
+    }
+
+    private void CloseHandle()
+    {
+        if (Handle != 0) Native.rocksdb_close(Handle);
+        Handle = 0;
+    }
+
+    /// <returns>False if space or file descriptors are short.</returns>
+    private bool TryReplaceHandle()
+    {
+        lock (_handleLock)
+        {
+            if (Volatile.Read(ref _isClosed)) throw Closed();
+            CloseHandle();
+            try
+            {
+                OpenHandle(creates: false);
+                return true;
+            }
+            catch (DiskException failure) when (failure.Failure == DiskFailure.Full || FileShortage.IsCause(failure))
+            {
+                return false;
+            }
+        }
     }
 
     internal readonly struct Call(Database database) : IDisposable
@@ -106,6 +185,9 @@ internal sealed class Database : IDisposable
 /// <summary>A native object that must not outlive its <see cref="Database"/>.</summary>
 internal interface IDatabasePart
 {
+    /// <summary>Whether it keeps a state of the data, which reopening the database would lose.</summary>
+    bool HoldsData { get; }
+
     /// <summary>Only the database calls this, once.</summary>
     void Free();
 }

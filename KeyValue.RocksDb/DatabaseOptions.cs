@@ -39,8 +39,7 @@ internal static class DatabaseOptions
             $"target_file_size_base={32 << 20};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
             // The disk guard reserves room for two merges of this size.
             $"max_compaction_bytes={256 << 20};max_background_jobs=3",
-            // Without a limit, a start would open every file.
-            $"max_open_files=1000",
+            $"max_open_files={OpenFileLimit.OfThisProcess()}",
             // Large bursts of writing would delay the flushes of the node's log.
             $"bytes_per_sync={1 << 20};wal_bytes_per_sync={1 << 20}",
             // The end of a long read would otherwise delete the files that it has kept, and hold up a replica's turn.

@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
-using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
 
@@ -21,18 +20,16 @@ internal static unsafe partial class Native
     /// <summary>Frees the error that a call has returned, and throws it; does nothing if there is none.</summary>
     public static void Check(nint error, string directory)
     {
-        if (error == 0) return;
-        string message = Marshal.PtrToStringUTF8(error)!;
-        rocksdb_free(error);
-        // The C API passes on only the text of a status.
-        if (message.StartsWith("Corruption", StringComparison.Ordinal) || Says("No such file or directory"))
-            throw EngineDamage.Found(message);
-        DiskFailure failure = Says("No space left on device") ? DiskFailure.Full
-            : Says("Permission denied") ? DiskFailure.PermissionDenied
-            : DiskFailure.Io;
-        throw new DiskException(failure, directory, $"The rows in {directory} cannot be used: {message}.");
+        if (Take(error) is { } status) throw RocksStatus.ToException(status, directory);
+    }
 
-        bool Says(string text) => message.Contains(text, StringComparison.Ordinal);
+    /// <summary>Frees the error that a call has returned, and gives its text; null if there is none.</summary>
+    public static string? Take(nint error)
+    {
+        if (error == 0) return null;
+        string status = Marshal.PtrToStringUTF8(error)!;
+        rocksdb_free(error);
+        return status;
     }
 
     [LibraryImport(Library)]
@@ -168,6 +165,12 @@ internal static unsafe partial class Native
     public static partial void rocksdb_writeoptions_set_sync(nint options, byte flushes);
 
     [LibraryImport(Library)]
+    public static partial void rocksdb_writeoptions_set_no_slowdown(nint options, byte refuses);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_writebatch_data(RocksBatch batch, out nuint length);
+
+    [LibraryImport(Library)]
     public static partial nint rocksdb_writebatch_create();
 
     [LibraryImport(Library)]
@@ -203,7 +206,8 @@ internal static unsafe partial class Native
         catch (Exception failure) when (failure is DllNotFoundException or BadImageFormatException)
         {
             return $"RocksDB's native library for {RuntimeInformation.RuntimeIdentifier} cannot be loaded "
-                + $"({failure.Message.ReplaceLineEndings(" ").Trim()}).";
+                + $"({failure.Message.ReplaceLineEndings(" ").Trim()})."
+                + (OperatingSystem.IsLinux() && !isMusl ? " It needs glibc 2.34 or later; 'ldd --version' shows yours." : "");
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
 
@@ -7,12 +8,15 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
 {
     private readonly Database _database;
     private readonly nint _options;
-    private readonly nint _iterator;
+
+    // A cursor of the latest data has a snapshot of its own, so that it can replace an iterator that has failed.
+    private readonly nint _ownSnapshot;
 
     // The iterator reads its bounds for as long as it lives.
     private readonly byte* _bounds;
     private readonly ByteBuffer _key = new(64);
     private readonly ByteBuffer _value = new();
+    private nint _iterator;
     private bool _isOnRow;
     private bool _isDisposed;
 
@@ -25,7 +29,8 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
         start.CopyTo(new Span<byte>(_bounds, start.Length));
         end.CopyTo(new Span<byte>(_bounds + start.Length, end.Length));
         _options = Native.rocksdb_readoptions_create();
-        Native.rocksdb_readoptions_set_snapshot(_options, snapshot);
+        _ownSnapshot = snapshot == 0 ? Native.rocksdb_create_snapshot(database.Handle) : 0;
+        Native.rocksdb_readoptions_set_snapshot(_options, snapshot == 0 ? _ownSnapshot : snapshot);
         // Snapshots are read from end to end, once. That must not push other blocks out of the cache.
         Native.rocksdb_readoptions_set_fill_cache(_options, snapshot == 0 ? (byte)1 : (byte)0);
         Native.rocksdb_readoptions_set_iterate_lower_bound(_options, _bounds, (nuint)start.Length);
@@ -38,34 +43,17 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
 
     public ReadOnlyMemory<byte> Value => _value.WrittenMemory;
 
-    public bool SeekAtOrAfter(ReadOnlySpan<byte> key)
-    {
-        using Database.Call call = Enter(needsRow: false);
-        Native.rocksdb_iter_seek(_iterator, key, (nuint)key.Length);
-        return Land();
-    }
+    public bool HoldsData => true;
 
-    public bool SeekBefore(ReadOnlySpan<byte> key)
-    {
-        using Database.Call call = Enter(needsRow: false);
-        Native.rocksdb_iter_seek_for_prev(_iterator, key, (nuint)key.Length);
-        // That call also stops at the key itself.
-        return Land() && (!key.SequenceEqual(_key.Written) || MovePrevious());
-    }
+    public bool SeekAtOrAfter(ReadOnlySpan<byte> key) => Go(Move.Seek, key);
 
-    public bool MoveNext()
-    {
-        using Database.Call call = Enter(needsRow: true);
-        Native.rocksdb_iter_next(_iterator);
-        return Land();
-    }
+    // That move also stops at the key itself.
+    public bool SeekBefore(ReadOnlySpan<byte> key) =>
+        Go(Move.SeekBack, key) && (!key.SequenceEqual(_key.Written) || MovePrevious());
 
-    public bool MovePrevious()
-    {
-        using Database.Call call = Enter(needsRow: true);
-        Native.rocksdb_iter_prev(_iterator);
-        return Land();
-    }
+    public bool MoveNext() => Go(Move.Next, default);
+
+    public bool MovePrevious() => Go(Move.Previous, default);
 
     public void Dispose()
     {
@@ -76,16 +64,49 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
     void IDatabasePart.Free()
     {
         Native.rocksdb_iter_destroy(_iterator);
+        if (_ownSnapshot != 0) Native.rocksdb_release_snapshot(_database.Handle, _ownSnapshot);
         Native.rocksdb_readoptions_destroy(_options);
         NativeMemory.Free(_bounds);
     }
 
-    private Database.Call Enter(bool needsRow)
+    private bool Go(Move move, ReadOnlySpan<byte> key)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        return !needsRow || _isOnRow
-            ? _database.Enter()
-            : throw new InvalidOperationException("The cursor is not on a row.");
+        bool isStep = move is Move.Next or Move.Previous;
+        if (isStep && !_isOnRow) throw new InvalidOperationException("The cursor is not on a row.");
+        for (int pauses = 0; ;)
+        {
+            try
+            {
+                using Database.Call call = _database.Enter();
+                if (pauses > 0) Replace(returnsToRow: isStep);
+                return Make(move, key);
+            }
+            catch (DiskException failure)
+            {
+                if (!FileShortage.WaitsAfter(failure, ref pauses)) throw;
+            }
+        }
+    }
+
+    /// <summary>An iterator that could not open a file never tries again.</summary>
+    private void Replace(bool returnsToRow)
+    {
+        Native.rocksdb_iter_destroy(_iterator);
+        _iterator = Native.rocksdb_create_iterator(_database.Handle, _options);
+        if (returnsToRow && !Make(Move.Seek, _key.Written)) throw EngineDamage.Found("a row has left a snapshot");
+    }
+
+    private bool Make(Move move, ReadOnlySpan<byte> key)
+    {
+        switch (move)
+        {
+            case Move.Seek: Native.rocksdb_iter_seek(_iterator, key, (nuint)key.Length); break;
+            case Move.SeekBack: Native.rocksdb_iter_seek_for_prev(_iterator, key, (nuint)key.Length); break;
+            case Move.Next: Native.rocksdb_iter_next(_iterator); break;
+            default: Native.rocksdb_iter_prev(_iterator); break;
+        }
+        return Land();
     }
 
     private bool Land()
@@ -108,5 +129,13 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
     {
         buffer.Clear();
         buffer.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
+    }
+
+    private enum Move
+    {
+        Seek,
+        SeekBack,
+        Next,
+        Previous,
     }
 }

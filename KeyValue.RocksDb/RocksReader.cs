@@ -1,3 +1,5 @@
+using Orleans.Raft.Storage;
+
 namespace Orleans.Raft.KeyValue.RocksDb;
 
 /// <summary>Reads a database's latest data, or a snapshot of it. It must not be used while it is disposed.</summary>
@@ -18,7 +20,25 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
         database.Add(this);
     }
 
+    public bool HoldsData => _snapshot != 0;
+
     public void Get(ReadOnlySpan<byte> key, ByteBuffer value)
+    {
+        for (int pauses = 0; ;)
+        {
+            try
+            {
+                GetOnce(key, value);
+                return;
+            }
+            catch (DiskException failure)
+            {
+                if (!FileShortage.WaitsAfter(failure, ref pauses)) throw;
+            }
+        }
+    }
+
+    private void GetOnce(ReadOnlySpan<byte> key, ByteBuffer value)
     {
         using Database.Call call = _database.Enter();
         ObjectDisposedException.ThrowIf(_isDisposed, this);

@@ -25,6 +25,9 @@ internal sealed class RocksRowEngine : IRowEngine
     private readonly Workers _background = new("raft-rows-work", mostThreads: 2);
     private readonly Workers _writer = new("raft-rows-write", mostThreads: 1);
     private readonly SpaceReclaimer _reclaimer;
+    private readonly BatchWriter _batches;
+    private readonly WaitCounter _writeWait = new(MeasurePeriod);
+    private readonly WaitCounter _readWait = new(MeasurePeriod);
     private readonly Timer _timer;
     private readonly Lock _lock = new();
     private volatile EngineStatus _status = new(0, 0, SlowsWrites: false, Failure: null);
@@ -32,6 +35,7 @@ internal sealed class RocksRowEngine : IRowEngine
     private long _cacheBytes;
     private long _backgroundErrors;
     private int _measurements;
+    private bool _isMeasuring;
 
     /// <param name="flushes">If false, no batch is made durable.</param>
     public RocksRowEngine(Database database, bool flushes)
@@ -40,7 +44,8 @@ internal sealed class RocksRowEngine : IRowEngine
         Latest = new RocksReader(database, isSnapshot: false);
         _reclaimer = new SpaceReclaimer(database);
         _reclaimer.Resume();
-        _timer = new Timer(_ => Measure(), null, TimeSpan.Zero, MeasurePeriod);
+        _batches = new BatchWriter(database);
+        _timer = new Timer(_ => Tick(), null, TimeSpan.Zero, MeasurePeriod);
     }
 
     public IEngineReader Latest { get; }
@@ -61,9 +66,12 @@ internal sealed class RocksRowEngine : IRowEngine
         // RocksDB takes writes again by itself when a full disk has room.
         catch (IOException failure) when (failure is not DiskException { Failure: DiskFailure.Full })
         {
-            // Closing makes a waiting write fail.
-            using Database.Call call = _database.Enter();
-            lock (_lock) _status = _status with { Failure = _status.Failure ?? failure };
+            lock (_lock)
+            {
+                // Closing makes a waiting write fail.
+                if (_closing is not null) throw _database.Closed();
+                _status = _status with { Failure = _status.Failure ?? failure };
+            }
             throw;
         }
     });
@@ -80,10 +88,10 @@ internal sealed class RocksRowEngine : IRowEngine
 
     public ValueTask DisposeAsync()
     {
-        _database.BeginClosing();
         _timer.Dispose();
         lock (_lock)
         {
+            _database.BeginClosing();
             return new ValueTask(_closing ??= Task.Factory.StartNew(
                 _database.Dispose, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         }
@@ -91,17 +99,26 @@ internal sealed class RocksRowEngine : IRowEngine
 
     private void Write(RocksBatch batch, bool isDurable)
     {
-        using Database.Call call = _database.Enter();
+        _database.Enter().Dispose();
         if (_status.Failure is { } earlier) throw earlier;
-        nint options = Native.rocksdb_writeoptions_create(), error = 0;
-        Native.rocksdb_writeoptions_set_sync(options, isDurable && _flushes ? (byte)1 : (byte)0);
-        Native.rocksdb_write(_database.Handle, options, batch, ref error);
-        Native.rocksdb_writeoptions_destroy(options);
-        Native.Check(error, _database.Directory);
+        _batches.Write(batch, isDurable && _flushes);
         _reclaimer.NoteWrite();
         // On Unix, writes to an open file succeed even after it was deleted.
         if (isDurable && !File.Exists(Path.Combine(_database.Directory, "CURRENT")))
             throw EngineDamage.Found($"files in {_database.Directory} were deleted while the store ran");
+    }
+
+    private void Tick()
+    {
+        BatchWriter.Activity? write = _batches.Present;
+        (TimeSpan writing, TimeSpan reading) = (_writeWait.Look(write), _readWait.Look(_readers.Oldest));
+        // A read that hangs matters more than a write that waits for space.
+        EngineWait? wait = reading > MeasurePeriod && (reading > writing || write is { IsForSpace: true })
+            ? new EngineWait("a read of its rows", reading)
+            : writing > MeasurePeriod ? new EngineWait(write!.What, writing) { IsForSpace = write.IsForSpace } : null;
+        lock (_lock) _status = _status with { Wait = wait };
+        // A database that hangs must not collect the pool's threads.
+        if (!Interlocked.Exchange(ref _isMeasuring, true)) Measure();
     }
 
     private void Measure()
@@ -118,7 +135,14 @@ internal sealed class RocksRowEngine : IRowEngine
             long disk = Property("live-sst-files-size") + buffers;
             bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
             long backlog = Property("estimate-pending-compaction-bytes");
-            lock (_lock) _status = new EngineStatus(disk, memory, slows, _status.Failure) { BacklogBytes = backlog };
+            lock (_lock)
+            {
+                _status = new EngineStatus(disk, memory, slows, _status.Failure)
+                {
+                    BacklogBytes = backlog,
+                    Wait = _status.Wait,
+                };
+            }
 
             long errors = Property("background-errors");
             if (Interlocked.Exchange(ref _backgroundErrors, errors) != errors) _ = AskForFailureAsync();
@@ -129,6 +153,10 @@ internal sealed class RocksRowEngine : IRowEngine
         {
             // The engine has closed, so nobody needs the figures.
         }
+        finally
+        {
+            Volatile.Write(ref _isMeasuring, false);
+        }
     }
 
     /// <summary>Only a write tells why a compaction has failed.</summary>
@@ -138,6 +166,5 @@ internal sealed class RocksRowEngine : IRowEngine
         await WriteAsync(empty, isDurable: false).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private long Property(string name) =>
-        Native.rocksdb_property_int(_database.Handle, $"rocksdb.{name}", out ulong value) == 0 ? (long)value : 0;
+    private long Property(string name) => _database.Property(name);
 }

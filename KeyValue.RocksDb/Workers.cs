@@ -10,8 +10,18 @@ internal sealed class Workers(string name, int mostThreads)
 
     private readonly object _lock = new();
     private readonly Queue<Action> _waiting = new();
+    private readonly List<Action> _running = [];
     private int _threads;
     private int _idle;
+
+    /// <summary>Identifies the work that has been running for the longest time; null if none runs.</summary>
+    public object? Oldest
+    {
+        get
+        {
+            lock (_lock) return _running.FirstOrDefault();
+        }
+    }
 
     /// <summary>The task's continuations never run on a worker.</summary>
     public Task<T> RunAsync<T>(Func<T> work)
@@ -66,8 +76,10 @@ internal sealed class Workers(string name, int mostThreads)
                 _threads--;
                 return false;
             }
+            _running.Add(work);
         }
         work();
+        lock (_lock) _running.Remove(work);
         return true;
     }
 }

@@ -86,4 +86,14 @@ internal sealed record EngineStatus(long DiskBytes, long MemoryBytes, bool Slows
 {
     /// <summary>How much the engine still has to merge. A merge may write that much before it frees any.</summary>
     public long BacklogBytes { get; init; }
+
+    /// <summary>A read or write that has made no progress for a second or more; null if there is none.</summary>
+    public EngineWait? Wait { get; init; }
+}
+
+/// <param name="What">The object of "waits for".</param>
+internal sealed record EngineWait(string What, TimeSpan Length)
+{
+    /// <summary>Whether only space is missing, which a restart would not bring.</summary>
+    public bool IsForSpace { get; init; }
 }

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -181,7 +180,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public string? Refusal => Folders.Refusal ?? Space.Memory.Failure ?? States.Engine?.Failure?.Message;
 
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
-    public string? WhyShortOfSpace => Space.Problem ?? Space.Warning;
+    public string? WhyShortOfSpace => Space.Problem ?? EngineLacksSpace ?? Space.Warning;
 
     /// <summary>
     /// Ticks the node and its awake replicas, except those that the host ticks itself. The host calls this at least a
@@ -204,7 +203,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         // After a storage failure, stay quiet so that the other nodes elect new leaders.
         if (!hasFailed) sender.Tick(now);
         Liveness.Tick(now);
-        bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit;
+        bool isTroubled = hasFailed || Storage.StalledFor >= _options.Replica.StallLimit || EngineHang is not null;
         _control?.Tick(now);
         if (!hasFailed) Space.Tick(now);
         if (!hasFailed) States.Tick(now);
@@ -265,7 +264,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         StorageStatus storage = Storage.Status;
         string? problem = storage.Failure?.Message
             ?? (IsDismissed ? "it was removed from the cluster; stop it" : null)
-            ?? Refusal ?? DescribeStall() ?? Space.Problem
+            ?? Refusal ?? DescribeStall() ?? Space.Problem ?? EngineLacksSpace
             ?? States.Engine?.Damage?.Message
             ?? Replicas.Select(r => r.SnapshotProblem).FirstOrDefault(p => p is not null);
         return new NodeStatus(Name, IsUp: true, storage.LogBytes, storage.SnapshotFiles,
@@ -283,20 +282,6 @@ public sealed partial class StoreNode : IAsyncDisposable
                 ClockOffset = TimeSpan.Zero,
             },
         };
-    }
-
-    /// <summary>
-    /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
-    /// </summary>
-    public string? DescribeStall()
-    {
-        TimeSpan stall = Storage.StalledFor;
-        if (stall < _options.Replica.StallLimit) return null;
-        return Storage.WaitsFor is { } why
-            ? string.Create(CultureInfo.InvariantCulture,
-                $"{Name} has waited for its storage for {stall.TotalSeconds:F1} s: {why}")
-            : string.Create(CultureInfo.InvariantCulture,
-                $"the disk of {Name} has not answered a flush for {stall.TotalSeconds:F1} s");
     }
 
     /// <summary>Stops the node as if its process had crashed; see <see cref="INodeStorage.CrashAsync"/>.</summary>

@@ -50,7 +50,7 @@ internal sealed class SeedNode : IAsyncDisposable
     public FormationRecord? Record => Formed?.Formation ?? _stored;
 
     /// <summary>Why this node cannot work again until it is restarted; null while it works.</summary>
-    public string? Failure => _failure ?? StorageFailure?.Message ?? _store?.Refusal;
+    public string? Failure => _failure ?? StorageFailure?.Message ?? _store?.Refusal ?? _store?.WhyHung;
 
     public Exception? StorageFailure => _store?.Storage.Failure;
 

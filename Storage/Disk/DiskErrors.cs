@@ -29,9 +29,13 @@ internal static class DiskErrors
         return Describe(failure, operation, path, exception.Message, exception);
     }
 
-    public static DiskException FromSystemCall(int error, string operation, string path) =>
-        Describe(FromCode(OperatingSystem.IsWindows() ? WindowsError | error : error), operation, path,
-            Marshal.GetPInvokeErrorMessage(error), null);
+    public static DiskException FromSystemCall(int error, string operation, string path)
+    {
+        int code = OperatingSystem.IsWindows() ? WindowsError | error : error;
+        DiskException failure = Describe(FromCode(code), operation, path, Marshal.GetPInvokeErrorMessage(error), null);
+        failure.HResult = code;
+        return failure;
+    }
 
     /// <summary>The error for a file system that cannot flush, where no write is ever known to be durable.</summary>
     public static DiskException CannotFlush(string operation, string path) => new(DiskFailure.Io, path,
@@ -49,6 +53,7 @@ internal static class DiskErrors
                 "Give the account that runs this program read and write access there, then start the node again.",
             DiskFailure.NotFound => "Check that the disk is mounted and the data directory is the right one.",
             DiskFailure.InUse => "Another process uses this data directory: stop it, or choose another directory.",
+            _ when FileShortage.IsCause(inner) => "Raise the limit of open files (ulimit -n), and start the node again.",
             _ => "Check the disk and the system's log for device errors before starting the node again.",
         };
         return new DiskException(failure, path, $"Cannot {operation} {path}: {reason.TrimEnd('.')}. {advice}", inner);

@@ -19,6 +19,7 @@ internal sealed class DiskThread
     }
 
     /// <summary>Queues a call. The operation and the path are used only in the error message.</summary>
+    /// <param name="call">Is repeated while it fails for lack of file descriptors.</param>
     public Task<T> RunAsync<T>(string operation, string path, Func<T> call)
     {
         var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -26,7 +27,7 @@ internal sealed class DiskThread
         {
             try
             {
-                completion.SetResult(call());
+                completion.SetResult(FileShortage.Run(call));
             }
             catch (DiskException exception)
             {

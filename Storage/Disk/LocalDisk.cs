@@ -65,7 +65,7 @@ public sealed class LocalDisk : IDisk
             OwnerOnly.CreateDirectory(made);
             // The caller flushes the directories inside the root. The root and its ancestors are made durable here.
             if (_root.StartsWith(made, StringComparison.Ordinal) && Path.GetDirectoryName(made) is { } parent)
-                FlushDirectory(parent);
+                FileShortage.Run(() => FlushDirectory(parent));
         }
         return true;
     }));
@@ -88,6 +88,8 @@ public sealed class LocalDisk : IDisk
         return Other(create ? "create" : "open", path, IDiskFile () =>
         {
             if (create) BusyFiles.OfThisSystem.Run(() => OwnerOnly.CreateFile(Full(path)));
+            // This call may be repeated.
+            create = false;
             SafeFileHandle handle = BusyFiles.OfThisSystem.Run(() =>
                 File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
             _expected.Add(Full(path));
@@ -112,11 +114,7 @@ public sealed class LocalDisk : IDisk
         }));
 
     public ValueTask FlushDirectoryAsync(string path) =>
-        new(_otherThread.RunAsync("flush the directory", Full(path), () =>
-        {
-            FlushDirectory(Full(path));
-            return true;
-        }));
+        new(_otherThread.RunAsync("flush the directory", Full(path), () => FlushDirectory(Full(path))));
 
     public ValueTask<DiskSpace?> MeasureSpaceAsync() => Other("measure the free space of", "", DiskSpace? () =>
     {
@@ -139,9 +137,10 @@ public sealed class LocalDisk : IDisk
     private ValueTask<T> Other<T>(string operation, string path, Func<T> call) =>
         new(_otherThread.RunAsync(operation, Full(path), call));
 
-    private void FlushDirectory(string fullPath)
+    private bool FlushDirectory(string fullPath)
     {
         if (_flushToDisk && !OperatingSystem.IsWindows()) UnixSystemCalls.FlushDirectory(fullPath);
+        return true;
     }
 
     private string Full(string path) => path.Length == 0 ? _root : Path.Combine(_root, path);

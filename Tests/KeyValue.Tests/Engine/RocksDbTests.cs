@@ -104,6 +104,52 @@ public sealed class RocksDbTests : IAsyncLifetime
         Assert.Equal(10, Count(_engine.Latest));
     }
 
+    [Fact]
+    public async Task Writes_that_outrun_the_flushes_wait_and_all_take_effect()
+    {
+        for (int round = 0; round < 1000 && !await HasStalledAsync(); round++) await FillAsync();
+        Assert.True(await HasStalledAsync());
+        await WriteAsync(batch => batch.Put(KeyOf(Rows), [1]));
+        Assert.Equal((Rows + 1, null), (Count(_engine.Latest), _engine.Status.Failure));
+
+        async Task<bool> HasStalledAsync() => (await File.ReadAllTextAsync(Path.Combine(Folder, "LOG"))) is var log
+            && (log.Contains("Stopping writes", StringComparison.Ordinal)
+                || log.Contains("Stalling writes", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_database_is_reopened_only_while_no_snapshot_is_open_and_keeps_its_rows()
+    {
+        await FillAsync();
+        await _engine.DisposeAsync();
+        Database database = Database.Open(Folder, 1 << 20, creates: false);
+        _engine = new RocksRowEngine(database, flushes: false);
+        await WriteAsync(batch => batch.Put(KeyOf(Rows), [1]));
+        using (IEngineReader snapshot = _engine.Snapshot())
+        {
+            Assert.False(database.TryReopen());
+            Assert.Equal(Rows + 1, Count(snapshot));
+        }
+        await WaitAsync(database.TryReopen);
+        await WriteAsync(batch => batch.Delete(KeyOf(0)));
+        Assert.Equal(Rows, Count(_engine.Latest));
+    }
+
+    [Theory]
+    [InlineData("IO error: While appending to file: /d/000012.log: Disk quota exceeded", DiskFailure.Full)]
+    [InlineData("IO error: While appending to file: /d/000012.log: Quota exceeded", DiskFailure.Full)]
+    [InlineData("IO error: No space left on device: While fsync: /d/1.sst: No space left on device", DiskFailure.Full)]
+    [InlineData("Corruption: IO error: While open a file: /d/1.sst: Too many open files in file /d/M", DiskFailure.Io)]
+    public void A_shortage_is_no_damage(string status, DiskFailure kind) =>
+        Assert.Equal(kind, Assert.IsType<DiskException>(RocksStatus.ToException(status, "/d")).Failure);
+
+    [Theory]
+    [InlineData(64, 20)]
+    [InlineData(1024, 128)]
+    [InlineData(ulong.MaxValue, 1000)]
+    public void RocksDB_keeps_only_a_part_of_the_files_that_the_process_may_open(ulong limit, int files) =>
+        Assert.Equal(files, OpenFileLimit.Within(limit));
+
     private static byte[] KeyOf(int number) => Bytes.Of($"key-{number:D5}");
 
     private static byte[] ValueOf(int number)

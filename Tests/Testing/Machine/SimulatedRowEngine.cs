@@ -24,7 +24,10 @@ internal sealed class SimulatedRowEngine : IRowEngine
 
     public IEngineReader Latest { get; }
 
-    public EngineStatus Status => new(_file.LengthBytes, MemoryBytes: 0, SlowsWrites: false, _failure);
+    public EngineStatus Status => new(_file.LengthBytes, MemoryBytes: 0, SlowsWrites: false, _failure) { Wait = Wait };
+
+    /// <summary>What the engine says that it waits for.</summary>
+    internal EngineWait? Wait { get; set; }
 
     /// <summary>How many snapshots and cursors are not disposed.</summary>
     public int OpenReaders { get; private set; }

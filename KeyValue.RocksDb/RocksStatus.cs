@@ -1,0 +1,43 @@
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue.RocksDb;
+
+/// <summary>Interprets the text of a RocksDB status, which is all that the C API passes on.</summary>
+internal static class RocksStatus
+{
+    /// <summary>Whether a write was refused, and had no effect, because flushes or compactions are behind.</summary>
+    public static bool IsStall(string status) => status.EndsWith("Write stall", StringComparison.Ordinal);
+
+    public static bool IsQuota(string status) => NamesAny(status,
+        "Disk quota exceeded", "Quota exceeded", "Disc quota exceeded");
+
+    public static bool LacksFiles(string status) => NamesAny(status,
+        "Too many open files", "Too many open files in system", "No file descriptors available");
+
+    public static IOException ToException(string status, string directory)
+    {
+        string message = $"The rows in {directory} cannot be used: {status}.";
+        if (LacksFiles(status))
+        {
+            var shortage = new DiskException(DiskFailure.Io, directory, $"{message} Raise the limit (ulimit -n).");
+            FileShortage.Mark(shortage);
+            return shortage;
+        }
+        if (IsQuota(status) || Says("No space left on device"))
+            return new DiskException(DiskFailure.Full, directory, message);
+        if (status.StartsWith("Corruption", StringComparison.Ordinal) || Says("No such file or directory"))
+            return EngineDamage.Found(status);
+        return new DiskException(
+            Says("Permission denied") ? DiskFailure.PermissionDenied : DiskFailure.Io, directory, message);
+
+        bool Says(string text) => status.Contains(text, StringComparison.Ordinal);
+    }
+
+    /// <param name="errors">The texts of one error in glibc, musl and macOS.</param>
+    private static bool NamesAny(string status, params ReadOnlySpan<string> errors)
+    {
+        foreach (string error in errors)
+            if (status.Contains($": {error}", StringComparison.Ordinal)) return true;
+        return false;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Embedded.Tests;
+
+/// <summary>Takes all file descriptors away from a running store, and gives them back.</summary>
+public sealed class FileShortageTests : IDisposable
+{
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("files-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [PrlimitFact]
+    public async Task The_store_resumes_after_its_engine_and_its_log_could_open_no_file()
+    {
+        using var store = ShellProcess.Start(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
+            ["--data", _directory, "--nodes", "1", "--groups", "1"]);
+        string value = new('x', 900_000);
+        int keys = 0;
+        // The runtime loads what it needs for writes, checkpoints and errors.
+        while (keys < 50) Assert.Equal("OK", await PutAsync());
+        Assert.StartsWith("ERR", await AskAsync("split \"\""));
+
+        await LimitAsync(store.Id, "3:");
+        // The log's next segment and RocksDB's next file are both needed within so many bytes.
+        while (await PutAsync() == "OK" && keys < 250) { }
+        Assert.True(keys < 250, "The store needed no file.");
+        await LimitAsync(store.Id, "1024:");
+
+        using var deadline = new CancellationTokenSource(Deadline);
+        while (await PutAsync() is not "OK" and var answer)
+            Assert.False(deadline.IsCancellationRequested, $"{answer} {store.Errors}");
+        for (int last = keys + 100; keys < last;) Assert.Equal("OK", await PutAsync());
+        Assert.Equal(value, await AskAsync("get k0"));
+        Assert.DoesNotContain("crit", store.Errors, StringComparison.OrdinalIgnoreCase);
+
+        Task<string?> PutAsync() => AskAsync($"put k{keys++} {value}");
+
+        async Task<string?> AskAsync(string command) =>
+            await store.SendAsync(command) ? await store.ReadLineAsync(Deadline) : store.Errors;
+    }
+
+    private static async Task LimitAsync(int process, string limit)
+    {
+        using Process prlimit = Process.Start("prlimit", ["--pid", $"{process}", $"--nofile={limit}"]);
+        await prlimit.WaitForExitAsync();
+        Assert.Equal(0, prlimit.ExitCode);
+    }
+
+    private sealed class PrlimitFactAttribute : FactAttribute
+    {
+        public PrlimitFactAttribute()
+        {
+            if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/prlimit")) Skip = "It needs prlimit, on Linux.";
+        }
+    }
+}
