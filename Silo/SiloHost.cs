@@ -75,7 +75,7 @@ internal static class SiloHost
             });
     }
 
-    private static void ConfigureStore(OrleansRaftOptions raft, SiloSettings settings)
+    internal static void ConfigureStore(OrleansRaftOptions raft, SiloSettings settings)
     {
         (FormationSettings formation, StorageSettings storage) = (settings.Formation, settings.Storage);
         raft.Nodes = formation.FormsWithAllSlots || formation.FindsNodes ? [] : formation.Nodes;

@@ -78,7 +78,8 @@ public sealed class SiloNode : IAsyncDisposable
 
     /// <summary>Why this node cannot work again until it is restarted; null while it works.</summary>
     public string? WhyNotLive => _store?.Storage.Failure is { } failure ? $"the storage failed: {failure.Message}"
-        : (_store?.Refusal ?? (Options.Slots is null ? _store?.WhyReplaced : null)) is { } refusal ? refusal
+        : (_store?.Refusal ?? _store?.WhyHung ?? (Options.Slots is null ? _store?.WhyReplaced : null)) is { } why
+            ? why
         : _serving.Task.Exception is { InnerException: { } cause } ? cause.Message : null;
 
     /// <summary>Whether the node hands over its leadership because it is about to stop.</summary>
@@ -164,7 +165,9 @@ public sealed class SiloNode : IAsyncDisposable
             EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,
             DiskEngine = Options.DiskEngine,
             HasOlderHosts = Options.KeepFormats ? () => true : null,
-            LevelLimit = Options.Slots is null ? null : _versions.FindLowestLevel,
+            // Only a slot can come to an older silo. Otherwise such a silo holds back only the levels that wait anyway.
+            LevelLimit = () =>
+                Math.Max(_versions.FindLowestLevel(), Options.Slots is null ? KnowsVersionsAttribute.LastImmediate : 0),
         }), context => Options.OpenStorage(Name, context), _network);
     }
 

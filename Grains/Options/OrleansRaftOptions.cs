@@ -93,8 +93,8 @@ public sealed class OrleansRaftOptions
 
     /// <summary>
     /// Whether the cluster keeps the previous version's formats after an upgrade, so that the upgrade can be rolled
-    /// back. Features that need the new formats are refused. Do not set this once the new formats are in use. Default
-    /// false.
+    /// back. Features that need the new formats are refused. Default false, so that
+    /// <see cref="ControllerOptions.KeepFormatsFor"/> decides.
     /// </summary>
     public bool KeepFormats { get; set; }
 

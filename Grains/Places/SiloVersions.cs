@@ -4,28 +4,57 @@ using Orleans.Metadata;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Tells whether a silo of an earlier version is up. The controller cannot tell by itself, because only nodes report to
-/// it. A silo that hosts no node matters too: it can be assigned a slot at any time, and must then be able to read the
-/// slot's data.
+/// Tells which feature level each silo knows, by the manifests that Orleans fetches from active silos. The controller
+/// cannot tell by itself, because only nodes report to it. A silo without a node matters too: its grains use the
+/// providers' rows, and it can be assigned a slot at any time. Thread-safe.
 /// </summary>
-internal sealed class SiloVersions(IClusterManifestProvider manifests, SiloAddresses silos)
+internal sealed class SiloVersions(
+    IClusterManifestProvider manifests, SiloAddresses silos, IClusterMembershipService membership)
 {
-    // An application's class may have the type "kv" instead.
+    // The class is found by its name, because an application's class may have its usual grain type.
     private const string KvGrainClass = "Orleans.Raft.Grains.KvGrain";
 
-    private static readonly GrainType s_kvGrain = GrainType.Create("kv");
+    private readonly Lock _lock = new();
+    private volatile Known? _known;
+
+    /// <summary>The levels of the silos that are not dead, as far as their manifests have arrived.</summary>
+    public IReadOnlyDictionary<SiloAddress, int> Levels => Current().Levels;
 
     /// <summary>The feature level that all silos know. A silo whose manifest has not arrived yet counts as 0.</summary>
-    public int FindLowestLevel() => silos.Active.Values.Select(LevelOf).Append(KnowsVersionsAttribute.Level).Min();
+    public int FindLowestLevel() => silos.Active.Values.Select(silo => Levels.GetValueOrDefault(silo))
+        .Append(KnowsVersionsAttribute.Level).Min();
 
-    private int LevelOf(SiloAddress silo)
+    /// <summary>Whether a call comes from a silo's own code, not from a grain or a client.</summary>
+    public static bool IsSilo(GrainId sender) => sender.IsClient() && sender.Key.AsSpan().StartsWith("hosted-"u8);
+
+    /// <summary>The level of the silo that has sent a call; null if its manifest has not arrived.</summary>
+    public int? LevelOf(GrainId sender) => Current().BySender.TryGetValue(sender.Key, out int level) ? level : null;
+
+    private Known Current()
     {
-        if (!manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest)) return 0;
-        if (GrainTypeCheck.ClassOf(manifest, s_kvGrain) != KvGrainClass) return KnowsVersionsAttribute.Level;
-        return manifest.Grains[s_kvGrain].Properties.TryGetValue(KnowsVersionsAttribute.Property, out string? level)
-            ? int.Parse(level, CultureInfo.InvariantCulture)
-            : 0;
+        ClusterManifest cluster = manifests.Current;
+        if (_known is { } known && known.Version == cluster.Version) return known;
+        lock (_lock)
+        {
+            // Orleans drops the manifest of a silo that is stopping, while its grains still write their states.
+            ClusterMembershipSnapshot members = membership.CurrentSnapshot;
+            var levels = (_known?.Levels ?? []).Where(silo => members.GetSiloStatus(silo.Key) != SiloStatus.Dead)
+                .ToDictionary();
+            foreach ((SiloAddress silo, GrainManifest manifest) in cluster.Silos)
+                if (!levels.ContainsKey(silo)) levels[silo] = LevelOf(manifest);
+            return _known = new Known(cluster.Version, levels,
+                levels.ToDictionary(silo => IdSpan.Create($"hosted-{silo.Key.ToParsableString()}"), silo => silo.Value));
+        }
     }
+
+    /// <summary>A silo that does not use the store at all sets no limit.</summary>
+    private static int LevelOf(GrainManifest manifest) =>
+        manifest.Grains.Keys.Where(type => GrainTypeCheck.ClassOf(manifest, type) == KvGrainClass)
+            .Select(type => manifest.Grains[type].Properties.GetValueOrDefault(KnowsVersionsAttribute.Property, "0"))
+            .Select(level => int.Parse(level, CultureInfo.InvariantCulture)).FirstOrDefault(int.MaxValue);
+
+    private sealed record Known(
+        MajorMinorVersion Version, Dictionary<SiloAddress, int> Levels, Dictionary<IdSpan, int> BySender);
 }
 
 /// <summary>Marks a grain class in the manifest that Orleans shows to other silos. Silos of 0.1.0 lack the
@@ -36,7 +65,10 @@ internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProvid
     public const string Property = "orleans-raft-level";
 
     /// <summary>The highest feature level that this program knows.</summary>
-    public const int Level = 2;
+    public const int Level = 3;
+
+    /// <summary>The level of version 0.3.0. It is switched on as soon as all nodes know it.</summary>
+    public const int LastImmediate = 2;
 
     public void Populate(
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>

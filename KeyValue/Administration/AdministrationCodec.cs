@@ -29,6 +29,8 @@ public static class AdministrationCodec
         BalanceStatus = 11,
         MergeGroups = 12,
         Recover = 13,
+        UpgradeStatus = 14,
+        FinishUpgrade = 15,
     }
 
     public static byte[] Encode(AdministrationRequest request)
@@ -138,6 +140,8 @@ public static class AdministrationCodec
         ReplaceNodeRequest => Kind.ReplaceNode,
         SwitchBalanceRequest => Kind.SwitchBalance,
         RecoverRequest => Kind.Recover,
+        UpgradeStatusRequest => Kind.UpgradeStatus,
+        FinishUpgradeRequest => Kind.FinishUpgrade,
         _ => throw new InvalidOperationException($"{request.GetType().Name} has no encoding."),
     };
 
@@ -185,6 +189,8 @@ public static class AdministrationCodec
             case Kind.ListGroups: return new ListGroupsRequest();
             case Kind.ListNodes: return new ListNodesRequest();
             case Kind.BalanceStatus: return new BalanceStatusRequest();
+            case Kind.UpgradeStatus: return new UpgradeStatusRequest();
+            case Kind.FinishUpgrade: return new FinishUpgradeRequest();
             case Kind.Split:
                 return reader.TryBlock(out ReadOnlySpan<byte> key) ? new SplitRequest(key.ToArray()) : null;
             case Kind.MergeGroups:

@@ -79,6 +79,15 @@ public sealed record SwitchBalanceRequest(bool On) : AdministrationRequest;
 /// <summary>Asks what the controller is doing, and why.</summary>
 public sealed record BalanceStatusRequest : AdministrationRequest;
 
+/// <summary>Asks which formats the cluster uses, and for how long it can go back to the previous version.</summary>
+public sealed record UpgradeStatusRequest : AdministrationRequest;
+
+/// <summary>
+/// Switches to the newest formats now. The cluster then cannot go back to the previous version. Refused while a node
+/// is down, runs an older version or is told to keep the formats.
+/// </summary>
+public sealed record FinishUpgradeRequest : AdministrationRequest;
+
 /// <summary>
 /// Recovers a group that has permanently lost its majority, using the best surviving replica. Nodes that do not answer
 /// are expelled from the cluster. The request is refused for a group that still has a majority.

@@ -37,6 +37,8 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                 request = replace with { Store = null };
                 continue;
             }
+            if (reply.Status == GroupReplyStatus.Malformed && request is UpgradeStatusRequest or FinishUpgradeRequest)
+                return new AdministrationAnswer(AdministrationStatus.Refused, "Some silos run a version before 0.4.0.");
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
                     + "Use the program of that version.");

@@ -19,4 +19,39 @@ public sealed partial class KvClient
             ? FeatureLevel.Of(level).Program
             : throw new UpgradeNeededException("The cluster's formats are newer than this client; use a newer one.");
     }
+
+    /// <summary>
+    /// Ends the wait after an upgrade. A call or setting that is new in this version begins with this, if it needs the
+    /// newest formats. Calls of earlier versions must not: they keep to the formats that the cluster uses.
+    /// </summary>
+    /// <param name="what">The subject of the error's sentence.</param>
+    /// <exception cref="UpgradeNeededException">Some node does not support the newest formats.</exception>
+    internal async Task UseNewestFormatsAsync(string what, CancellationToken token)
+    {
+        int level = FeatureLevel.Highest.Number;
+        if (_routes?.Ranges.Level >= level) return;
+        AdministrationAnswer answer = await new AdministrationClient(Connection, _time, Options.BoundedTimeout)
+            .AskAsync(new FinishUpgradeRequest(), token);
+        if (answer.Status == AdministrationStatus.Refused)
+            throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, level)}. {answer.Text}");
+        TimeSpan deadline = NextDeadline();
+        await LoadRoutesAsync(deadline, token);
+        await AwaitLevelAsync(level, what, deadline, token);
+    }
+
+    /// <exception cref="UpgradeNeededException">The cluster stays below the level.</exception>
+    private async Task AwaitLevelAsync(int level, string what, TimeSpan deadline, CancellationToken token)
+    {
+        TimeSpan refusesAt = deadline - (Options.BoundedTimeout / 2);
+        // A cluster that has just been upgraded raises its level within a second or two.
+        for (int failures = 1; _routes!.Ranges.Level < level; failures++)
+        {
+            if (failures > 1 && Now >= refusesAt)
+                throw new UpgradeNeededException(
+                    $"{FeatureLevel.Refusal(what, level)}, without KeepFormats; nothing was sent.");
+            if (failures > 1) await BackOffAsync(failures, deadline);
+            await LoadRoutesAsync(deadline, token);
+            await WaitForLevelAsync(deadline, token);
+        }
+    }
 }

@@ -14,7 +14,7 @@ public sealed partial class KvClient
         ArgumentChecks.CheckKey(last, ColumnFamily.Default, routes.Limits);
         ArgumentChecks.CheckValue(value, routes.Limits);
         if (routes.Ranges.Level < FeatureLevel.Ranges)
-            await RequireRangesAsync("An ordered append", deadline, cancellationToken);
+            await AwaitLevelAsync(FeatureLevel.Ranges, "An ordered append", deadline, cancellationToken);
         OperationAnswer answer = await Write(_routes!, deadline, last, operation, expected: null, cancellationToken);
         if (answer.Status == AnswerStatus.Malformed)
             throw new KeyValueArgumentException("BadArgument", "A group begins at a key between the queue's next row "

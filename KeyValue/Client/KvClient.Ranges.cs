@@ -91,23 +91,7 @@ public sealed partial class KvClient
         ArgumentChecks.CheckBound(range.Start, routes.Limits);
         ArgumentChecks.CheckEnd(range.End, routes.Limits);
         ArgumentChecks.CheckFamily(family);
-        await RequireRangesAsync(what, deadline, token);
+        await AwaitLevelAsync(FeatureLevel.Ranges, what, deadline, token);
         return range;
-    }
-
-    /// <exception cref="UpgradeNeededException">The cluster is below <see cref="FeatureLevel.Ranges"/>.</exception>
-    private async Task RequireRangesAsync(string what, TimeSpan deadline, CancellationToken token)
-    {
-        TimeSpan refusesAt = deadline - (Options.BoundedTimeout / 2);
-        // A cluster that has just been upgraded raises its level within a second or two.
-        for (int failures = 1; _routes!.Ranges.Level < FeatureLevel.Ranges; failures++)
-        {
-            if (failures > 1 && Now >= refusesAt)
-                throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, FeatureLevel.Ranges)}, without "
-                    + "KeepFormats; nothing was sent.");
-            if (failures > 1) await BackOffAsync(failures, deadline);
-            await LoadRoutesAsync(deadline, token);
-            await WaitForLevelAsync(deadline, token);
-        }
     }
 }

@@ -26,7 +26,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private HashSet<string> _lastRound = [];
     private Task<bool> _lastWrite = Task.FromResult(true);
     private ulong _lastRevision;
-    private int _toldLevel = -1;
     private MetaRegistry? _registry;
     private TimeSpan _decidesFrom;
     private TimeSpan _tickedAt;
@@ -49,6 +48,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 
     /// <summary>The nodes that get no further replicas, because their disks are nearly full.</summary>
     public SpaceShortages Shortages { get; init; } = new();
+
+    public LevelKeeper Levels { private get; init; } = new(node, logger);
 
     /// <summary>Exposed for tests.</summary>
     internal MetaRegistry? Registry => _registry;
@@ -77,8 +78,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
                 ulong before = registry.Revision;
                 if (!registry.Take(from, report, node.Now)) return;
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
-                if (registry.RaiseLevel(node.Now))
-                    ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
+                Levels.Raise(registry);
                 if (registry.Revision != before) _runs.NoteNews();
                 answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Unready)]);
             }
@@ -103,6 +103,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             controller = registry.Controller;
             var administration = new AdministrationServer(
                 registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
+            if (request is FinishUpgradeRequest && registry.IsHeld(node.Now)) Levels.Raise(registry, endsHold: true);
             answer = administration.Serve(request);
             _runs.NoteNews();
         }
@@ -126,7 +127,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     /// <summary>Whether the request depends on which nodes are up.</summary>
     private static bool DependsOnNodes(AdministrationRequest request) =>
         request is MoveReplicaRequest or TransferLeaderRequest or DrainNodeRequest or RemoveNodeRequest
-            or ReplaceNodeRequest;
+            or ReplaceNodeRequest or FinishUpgradeRequest;
 
     /// <summary>
     /// Admits a node to the cluster if possible. Once the admission is durable, the other nodes see it in the cluster
@@ -193,6 +194,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             var registry = new MetaRegistry(term, state, options.Placement, now, _lastRevision + 1, node.Faults)
             {
                 Complete = Complete,
+                Hold = new FormatHold(options.KeepFormatsFor, state.Hold, Levels.UtcNow, node.Faults),
             };
             if (state.Nodes.Count == 0) registry.Found(node.Formation, options.IsBalanceOn, now);
             _decidesFrom = now + ListeningIntervals * options.ReportInterval;
@@ -217,7 +219,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         }
         // Write first, so that a later controller knows of every order.
         if (!await WriteAsync(controller)) return;
-        lock (_lock) TellLevel(orders);
+        lock (_lock) Levels.Tell(ActiveRegistry(), orders);
         foreach ((NodeName to, Outlook outlook) in outlooks) node.Send(to, outlook);
         foreach ((NodeName to, List<Decision> toDo) in orders)
         {
@@ -336,18 +338,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         return all;
     }
 
-    /// <summary>
-    /// Announces a new feature level to all nodes as soon as it is durable, because clients are waiting for it.
-    /// </summary>
-    private void TellLevel(SortedDictionary<NodeName, List<Decision>> orders)
-    {
-        if (ActiveRegistry() is not { } registry || registry.LevelToTell(node.Now) is var level && level == _toldLevel)
-            return;
-        _toldLevel = level;
-        if (level <= 0) return;
-        foreach (NodeName name in registry.Nodes.Keys) orders.TryAdd(name, []);
-    }
-
     private Orders OrdersFor(MetaRegistry registry, NodeName to, IReadOnlyList<Decision> toDo)
     {
         NodeEntry entry = registry.Nodes[to];
@@ -358,7 +348,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             Merged = registry.Durable.MergedSince(since),
             NextGroup = registry.NextGroup,
-            Level = entry.Level > 0 ? registry.LevelToTell(node.Now) : null,
+            Level = entry.Level > 0 || Levels.ReadsLevel(to) ? registry.LevelToTell(node.Now) : null,
         };
     }
 
@@ -373,7 +363,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         _askedSplits.Clear();
         _askedTransfers.Clear();
         _lastRound = [];
-        _toldLevel = -1;
+        Levels.Reset();
         _refusals.Clear();
         _repairs = null;
     }

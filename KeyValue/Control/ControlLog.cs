@@ -23,6 +23,9 @@ internal static partial class ControlLog
         + "from now on, and older versions cannot take part any more")]
     public static partial void LevelRises(ILogger logger, NodeName node, int level, string program);
 
+    [LoggerMessage(500, LogLevel.Information, "{Node}: all nodes run version {Program}; {Formats}")]
+    public static partial void FormatsHeld(ILogger logger, NodeName node, string program, string formats);
+
     [LoggerMessage(97, LogLevel.Critical, "{Node}: cannot control the cluster: {Reason}")]
     public static partial void Failed(ILogger logger, Exception failure, NodeName node, string reason);
 

@@ -14,6 +14,12 @@ public sealed record ControllerOptions
     /// <summary>Whether load balancing is initially on. An administrator can change this later. Default true.</summary>
     public bool IsBalanceOn { get; init; } = true;
 
+    /// <summary>
+    /// How long an upgraded cluster keeps the formats of the previous version, so that it can go back. Only the time
+    /// during which all nodes run the new version counts. Default 1 day.
+    /// </summary>
+    public TimeSpan KeepFormatsFor { get; init; } = TimeSpan.FromDays(1);
+
     public PlacementOptions Placement { get; init; } = new();
 
     /// <summary>
@@ -29,6 +35,7 @@ public sealed record ControllerOptions
         if (ReportInterval <= TimeSpan.Zero) problems.Add($"ReportInterval is {ReportInterval}; it must be positive.");
         if (DecisionInterval <= TimeSpan.Zero)
             problems.Add($"DecisionInterval is {DecisionInterval}; it must be positive.");
+        if (KeepFormatsFor < TimeSpan.Zero) problems.Add($"KeepFormatsFor is {KeepFormatsFor}; it must be 0 or more.");
         if (Placement.SuspectAfter < ReportInterval * 2)
             problems.Add($"SuspectAfter is {Placement.SuspectAfter}; it must be at least two ReportIntervals.");
         problems.AddRange(Placement.Validate());

@@ -20,6 +20,7 @@ internal sealed class DurableMap
     {
         // A new cluster has no durable rows yet.
         Revision = state.Nodes.Count == 0 ? 0 : revision;
+        Level = state.Level;
         foreach (NodeRow row in state.Nodes.Values) _nodes[row.Name] = (row, revision);
         foreach (GroupDescriptor group in state.Groups.Values) _groups[group.Group] = (group, revision);
         foreach ((GroupId group, GroupId into) in state.Merged)
@@ -31,6 +32,9 @@ internal sealed class DurableMap
 
     /// <summary>All changes up to this revision are durable.</summary>
     public ulong Revision { get; private set; }
+
+    /// <summary>The cluster's <see cref="FeatureLevel"/>, as far as it is durable.</summary>
+    public int Level { get; set; }
 
     public bool IsMerged(GroupId group) => _merged.ContainsKey(group);
 

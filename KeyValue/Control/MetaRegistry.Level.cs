@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -8,18 +9,26 @@ namespace Orleans.Raft.KeyValue;
 internal sealed partial class MetaRegistry
 {
     private ulong _levelRevision;
-    private int _durableLevel;
 
     /// <summary>
     /// Invariant: the level never falls, and every node with replicas has reported that it supports it.
     /// </summary>
     public int Level { get; private set; }
 
+    /// <summary>Delays the levels above <see cref="FeatureLevel.LastImmediate"/>.</summary>
+    public FormatHold Hold { private get; init; } = new(TimeSpan.Zero, stored: null, () => DateTimeOffset.UnixEpoch);
+
     /// <summary>Raises the level to the highest that all nodes support; false if it is unchanged.</summary>
-    public bool RaiseLevel(TimeSpan now)
+    /// <param name="endsHold">Whether the newest formats are wanted now.</param>
+    public bool RaiseLevel(TimeSpan now, bool endsHold = false)
     {
-        if (Level == FeatureLevel.Highest.Number) return false;
-        int known = KnownByAll(now);
+        int highest = FeatureLevel.Highest.Number;
+        if (Level == highest) return false;
+        NodeEntry[] nodes = NeededNodes();
+        int known = KnownByAll(nodes, now);
+        if (Hold.Count(now, known == highest, nodes.Any(node => IsOlder(node, now))) is { } row)
+            _unwritten.Add(MetaRows.Put(row));
+        if (Hold.Left > TimeSpan.Zero && !endsHold) known = Math.Min(known, FeatureLevel.LastImmediate);
         if (known <= Level) return false;
         Level = known;
         _levelRevision = ++Revision;
@@ -29,22 +38,60 @@ internal sealed partial class MetaRegistry
 
     /// <summary>The durable level, which is announced to nodes; -1 while it may be about to rise.</summary>
     public int LevelToTell(TimeSpan now) =>
-        _durableLevel == 0 && (Level > 0 || IsListening(now)) ? -1 : _durableLevel;
+        Durable.Level == 0 && (Level > 0 || IsListening(now)) ? -1 : Durable.Level;
+
+    /// <summary>Whether every node that reports has been told of the level that this controller has raised.</summary>
+    public bool IsLevelKnown(TimeSpan now) => _levelRevision == 0 || NeededNodes().All(node =>
+        !Reports(node.Row.Name, now) || (node.Map.Controller == Controller && node.Map.Number >= _levelRevision));
+
+    /// <summary>Names the nodes that keep the cluster from using the newest formats; null if none does.</summary>
+    public string? WhyNotUpgraded(TimeSpan now)
+    {
+        NodeEntry[] nodes = Level == FeatureLevel.Highest.Number ? [] : NeededNodes();
+        string older = string.Join(", ", nodes.Where(node => IsOlder(node, now)).Select(node => node.Row.Name));
+        string down = string.Join(", ", nodes.Select(node => node.Row.Name).Where(node => !Reports(node, now)));
+        return older.Length > 0
+            ? $"a silo runs a version before {FeatureLevel.Highest.Program} or has KeepFormats (reported by {older})"
+            : down.Length > 0 ? $"some nodes do not answer ({down})" : null;
+    }
+
+    /// <summary>Whether only the hold keeps the cluster from using the newest formats.</summary>
+    public bool IsHeld(TimeSpan now) => Level < FeatureLevel.Highest.Number && WhyNotUpgraded(now) is null;
+
+    /// <summary>Says which formats the cluster uses, and for how long it can go back.</summary>
+    public string DescribeFormats(TimeSpan now)
+    {
+        string formats = $"formats {FeatureLevel.Of(Level).Program}";
+        if (Level == FeatureLevel.Highest.Number) return $"{formats}: older versions cannot read the cluster's data";
+        if (WhyNotUpgraded(now) is { } why) return $"{formats}: kept, because {why}";
+        long minutes = (long)Math.Ceiling(Hold.Left.TotalMinutes);
+        return string.Create(CultureInfo.InvariantCulture, $"{formats}: kept for {minutes / 60} h {minutes % 60} min more")
+            + $", so that the cluster can go back; 'upgrade finish' switches to {FeatureLevel.Highest.Program} now";
+    }
+
+    private bool IsOlder(NodeEntry node, TimeSpan now) =>
+        Reports(node.Row.Name, now) && node.Level < FeatureLevel.Highest.Number;
+
+    /// <summary>All nodes except those that were removed and have no replica left.</summary>
+    private NodeEntry[] NeededNodes()
+    {
+        if (_nodes.Values.All(node => node.Row.Intent != NodeIntent.Removed)) return [.. _nodes.Values];
+        var used =
+            Groups.Values.SelectMany(group => group.Descriptor.Replicas).Select(replica => replica.Node).ToHashSet();
+        return [.. _nodes.Values.Where(node => node.Row.Intent != NodeIntent.Removed || used.Contains(node.Row.Name))];
+    }
 
     /// <summary>
     /// The highest level that all nodes support. A node that is down counts as 0, since it may return with another
     /// version.
     /// </summary>
-    private int KnownByAll(TimeSpan now)
+    private int KnownByAll(NodeEntry[] nodes, TimeSpan now)
     {
-        var used =
-            Groups.Values.SelectMany(group => group.Descriptor.Replicas).Select(replica => replica.Node).ToHashSet();
         int known = FeatureLevel.Highest.Number;
-        foreach (NodeEntry node in _nodes.Values)
+        foreach (NodeEntry node in nodes)
         {
-            if (node.Row.Intent == NodeIntent.Removed && !used.Contains(node.Row.Name)) continue;
             if (_faults.Has(FaultPoint.LevelRisesTooEarly) && node.Level == 0) continue;
-            known = Math.Min(known, UnheardFor(node, now) < _options.SuspectAfter ? node.Level : 0);
+            known = Math.Min(known, Reports(node.Row.Name, now) ? node.Level : 0);
         }
         return known;
     }

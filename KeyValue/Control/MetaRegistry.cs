@@ -38,7 +38,7 @@ internal sealed partial class MetaRegistry
         foreach ((GroupId group, PlannedMove move) in state.Moves)
             if (Groups.TryGetValue(group, out GroupEntry? entry)) entry.Move = move;
         LoadMerges(state);
-        Level = _durableLevel = state.Level;
+        Level = state.Level;
     }
 
     public Term Controller { get; }
@@ -72,6 +72,7 @@ internal sealed partial class MetaRegistry
         GroupDescriptor meta = MetaGroup.FormedBy(formation);
         SetGroup(new GroupEntry(meta), meta);
         SetBalance(isBalanceOn);
+        _unwritten.Add(MetaRows.Put(Hold.Waive()));
     }
 
     /// <summary>Adds a node or changes its row.</summary>
@@ -146,7 +147,7 @@ internal sealed partial class MetaRegistry
     public void MakeDurable(ulong revision)
     {
         Durable.Advance(revision);
-        if (_levelRevision <= revision) _durableLevel = Level;
+        if (_levelRevision <= revision) Durable.Level = Level;
     }
 
     /// <summary>Applies a node's report; false if the node does not belong to this cluster.</summary>

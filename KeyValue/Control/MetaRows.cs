@@ -9,14 +9,18 @@ namespace Orleans.Raft.KeyValue;
 internal sealed record NodeRow(NodeName Name, StoreId Store, string Zone, NodeIntent Intent);
 
 /// <summary>
-/// The rows of the meta group, all in the default column family. <c>n/NAME</c>: a node. <c>g/ID</c>: a group as last
+/// The rows of the meta group, in the default column family. <c>n/NAME</c>: a node. <c>g/ID</c>: a group as last
 /// reported. <c>o/ID</c>: a group's planned move. <c>s/CHILD</c>: the parent in an ordered split. <c>m/ID</c>: an
 /// unfinished merge. <c>x/ID</c>: a group that was merged away. <c>id</c>: the next group number. <c>im</c>: the next
 /// merge number. <c>b</c>: whether balancing is on. <c>l</c>: the cluster's <see cref="FeatureLevel"/>, if any, which
-/// keeps an older program from becoming the controller. Each value begins with a version byte.
+/// keeps an older program from becoming the controller. Each value begins with a version byte. Only the row
+/// <c>u</c>, a <see cref="HoldRow"/>, lies in <see cref="HiddenFamily"/>.
 /// </summary>
 internal static class MetaRows
 {
+    /// <summary>Controllers before 0.4.0 refuse unknown rows, but do not read this column family.</summary>
+    public const ColumnFamily HiddenFamily = ColumnFamily.Write;
+
     private const byte Version = 1;
     private const string NodePrefix = "n/";
     private const string GroupPrefix = "g/";
@@ -28,6 +32,7 @@ internal static class MetaRows
     private const string NextMergeKey = "im";
     private const string BalanceKey = "b";
     private const string LevelKey = "l";
+    private const string HoldKey = "u";
 
     public static WriteOperation Put(NodeRow node)
     {
@@ -116,6 +121,15 @@ internal static class MetaRows
         ByteBuffer value = Begin();
         value.Varint((ulong)level);
         return Row(LevelKey, value);
+    }
+
+    public static WriteOperation Put(HoldRow hold)
+    {
+        ByteBuffer value = Begin();
+        value.Varint((ulong)hold.Level);
+        value.Varint((ulong)hold.Passed.Ticks);
+        value.Varint((ulong)hold.WrittenAt.UtcTicks);
+        return new WriteOperation(Key(HoldKey), value.ToArray(), HiddenFamily);
     }
 
     public static WriteOperation DeleteMove(GroupId group) => new(Key(MovePrefix + Number(group)), null);
@@ -216,7 +230,16 @@ internal static class MetaRows
             if (!reader.TryVarint(out ulong level) || level > (ulong)FeatureLevel.Highest.Number) return false;
             state.Level = (int)level;
         }
-        else return false;
+        else return name == HoldKey && TryLoadHold(state, ref reader);
+        return true;
+    }
+
+    private static bool TryLoadHold(MetaState state, ref ByteReader reader)
+    {
+        if (!reader.TryVarint(out ulong level) || level > int.MaxValue || !reader.TryPositive(out long passed)
+            || !reader.TryPositive(out long at) || at > DateTimeOffset.MaxValue.UtcTicks)
+            return false;
+        state.Hold = new HoldRow((int)level, new TimeSpan(passed), new DateTimeOffset(at, TimeSpan.Zero));
         return true;
     }
 
@@ -300,4 +323,6 @@ internal sealed class MetaState
 
     /// <summary>See <see cref="FeatureLevel"/>.</summary>
     public int Level { get; set; }
+
+    public HoldRow? Hold { get; set; }
 }

@@ -18,13 +18,19 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Range deletes, counts, scans without values, and ordered appends.</summary>
     public const int Ranges = 2;
 
+    /// <summary>
+    /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
+    /// that the upgrade can be rolled back.
+    /// </summary>
+    public const int LastImmediate = Ranges;
+
     /// <summary>The level before any entry has raised it.</summary>
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
     /// <summary>The highest level that this program supports.</summary>
-    public static readonly FeatureLevel Highest = new(Ranges, "0.3.0");
+    public static readonly FeatureLevel Highest = new(3, "0.4.0");
 
-    private static readonly FeatureLevel[] s_known = [First, new(Versions, "0.2.0"), Highest];
+    private static readonly FeatureLevel[] s_known = [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), Highest];
 
     /// <summary>
     /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise

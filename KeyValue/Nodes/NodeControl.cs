@@ -48,6 +48,11 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Controller = new ClusterController(this, controller, options.Logger)
         {
             Shortages = host.Space.Shortages,
+            Levels = new LevelKeeper(this, options.Logger)
+            {
+                UtcNow = options.Time.GetUtcNow,
+                ReadsLevel = node => node == host.Name || host.Liveness.HasThirdRelease(node),
+            },
             Notices = controller.SelfRepair is { } repair
                 ? new NoticeBoard(host.Name, controller, repair, host.Liveness, options.Signs, options.Faults)
                 : null,
@@ -124,28 +129,30 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     public async Task<IReadOnlyList<KeyValueEntry>?> ReadRowsAsync()
     {
         var rows = new List<KeyValueEntry>();
-        byte[] start = [];
-        while (Own is { } replica)
+        foreach (ColumnFamily family in new[] { ColumnFamily.Default, MetaRows.HiddenFamily })
         {
-            if (await ReadPageAsync(replica, start, limit: 0) is not { } page) return null;
-            rows.AddRange(page.Rows);
-            if (!page.HasMore) return rows;
-            start = [.. rows[^1].Key.Span, 0];
+            for (byte[]? start = []; start is not null;)
+            {
+                if (Own is not { } replica || await ReadPageAsync(replica, family, start, limit: 0) is not { } page)
+                    return null;
+                rows.AddRange(page.Rows);
+                start = page.HasMore ? [.. rows[^1].Key.Span, 0] : null;
+            }
         }
-        return null;
+        return rows;
     }
 
     public async Task<bool> ConfirmMetaAsync()
     {
         if (MetaTerm is not { } term || Own is not { } replica) return false;
         // Check the term again: a deposed leader can still read, by asking the new leader.
-        return await ReadPageAsync(replica, [], limit: 1) is not null && MetaTerm == term;
+        return await ReadPageAsync(replica, ColumnFamily.Default, [], limit: 1) is not null && MetaTerm == term;
     }
 
-    private async Task<OperationAnswer?> ReadPageAsync(Replica replica, byte[] start, int limit)
+    private async Task<OperationAnswer?> ReadPageAsync(Replica replica, ColumnFamily family, byte[] start, int limit)
     {
         var read = new ReadBatchWriter();
-        read.AddScan(ColumnFamily.Default, start, [], limit, reverse: false);
+        read.AddScan(family, start, [], limit, reverse: false);
         GroupReply reply = await Attempt.WithinAsync(
             replica.ExecuteAsync(new GroupRequest(RequestKind.LinearizableRead, read.ToArray())), Patience,
             _options.Time);

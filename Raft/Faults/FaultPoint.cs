@@ -389,6 +389,12 @@ internal enum FaultPoint
     LevelRisesTooEarly,
 
     /// <summary>
+    /// The time before a rollback counts towards the wait after the next upgrade. Breaks: an upgraded cluster can go
+    /// back for as long as it is set to.
+    /// </summary>
+    HoldOutlivesRollback,
+
+    /// <summary>
     /// A row's expiry is computed from the last timestamp in the log, however old that timestamp is. Breaks: no row
     /// expires early.
     /// </summary>

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Brings a silo into its cluster through the seeds. Each step waits for as long as most seeds are
 /// down.</summary>
 internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdentity silo, OneNameMembershipTable table,
-    IOptions<EndpointOptions> endpoints, ILogger<SeedEntrance> logger)
+    IOptions<EndpointOptions> endpoints, LoneSilo lone, ILogger<SeedEntrance> logger)
 {
     /// <summary>
     /// How long a silo must be unreachable and write no heartbeat before a single vote is enough to declare it dead.
@@ -27,6 +27,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
     public async Task EnterAsync(CancellationToken cancellationToken)
     {
         if (_hasEntered) return;
+        lone.Check();
         // SiloEntrance treats every earlier silo at this endpoint as dead, so none may still be listening there.
         RequireFree("SiloPort", endpoints.Value.SiloListeningEndpoint ?? silo.Endpoint);
         RequireFree("GatewayPort", endpoints.Value.GatewayListeningEndpoint ?? silo.GatewayAddress?.Endpoint);

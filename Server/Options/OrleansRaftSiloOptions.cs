@@ -17,11 +17,10 @@ public sealed class OrleansRaftSiloOptions
         "different hosts separated by commas, each with or without a port, such as host-a,host-b:11110";
 
     internal const int MaxSeedEpoch = 100;
-    internal const int LeastMemoryLimit = 16;
     internal const int MaxFirstSilos = 99;
     internal const string EngineRule = "Disk or Memory";
 
-    private const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
+    internal const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
     /// <summary>The hosts whose silos keep the membership table, separated by commas: <c>host-a,host-b,host-c</c>. A
     /// host may have a port, which is 11110 otherwise. One DNS name may stand for all of them; see
@@ -111,6 +110,14 @@ public sealed class OrleansRaftSiloOptions
     /// 600. Default: 15.</summary>
     public int? StopWithin { get; set; }
 
+    /// <summary>Whether the cluster keeps the previous version's formats for as long as this is set on any silo.
+    /// Default: false, so <see cref="KeepFormatsFor"/> decides.</summary>
+    public bool KeepFormats { get; set; }
+
+    /// <summary>For how many seconds an upgraded cluster keeps the previous version's formats, so that it can go back.
+    /// Default: 86,400, a day.</summary>
+    public int? KeepFormatsFor { get; set; }
+
     /// <summary>The cluster's scheduled backups.</summary>
     public OrleansRaftBackupOptions Backup { get; } = new();
 
@@ -121,6 +128,23 @@ public sealed class OrleansRaftSiloOptions
     /// <summary>The restore takes the last backup up to this time. Default: the latest.</summary>
     public DateTimeOffset? RestoreAt { get; set; }
 
+    // Only the configuration sets these. Code sets the same in OrleansRaftOptions.
+    internal int? Groups { get; set; }
+
+    internal string? SplitAt { get; set; }
+
+    internal int? LogSegment { get; set; }
+
+    internal int? SnapshotAfter { get; set; }
+
+    internal int? SplitSize { get; set; }
+
+    internal int? MergeSize { get; set; }
+
+    internal int? Moves { get; set; }
+
+    internal bool NoBalance { get; set; }
+
     /// <summary>The problems that were found while these options were read from the configuration.</summary>
     internal List<string> ReadProblems { get; } = [];
 
@@ -130,35 +154,13 @@ public sealed class OrleansRaftSiloOptions
     public IReadOnlyList<string> Validate()
     {
         List<string> problems = [.. ReadProblems, .. BackupOptionsReader.FindProblems(this)];
-        Check(nameof(Seeds), Seeds, Seeds is null || AreSeeds(Seeds), SeedsRule);
-        Check(nameof(DataDirectory), DataDirectory, !string.IsNullOrWhiteSpace(DataDirectory)
-            && !DataDirectory.Contains('\0') && !File.Exists(DataDirectory), "the path of a directory");
-        Check(nameof(Name), Name, Name is null || IsName(Name), NameRule);
-        Check(nameof(Address), Address, Address is null || IsHost(Address),
-            "one IP address or host name, without a port");
-        Check(nameof(Engine), Engine, Engine is not { } engine || Enum.IsDefined(engine), EngineRule);
-        CheckRange(nameof(Instance), Instance, 0, Instances.Max);
-        CheckRange(nameof(SiloPort), SiloPort, 1, IPEndPoint.MaxPort);
-        CheckRange(nameof(GatewayPort), GatewayPort, 0, IPEndPoint.MaxPort);
-        CheckRange(nameof(SeedPort), SeedPort, Seeds is null ? 1 : 0, IPEndPoint.MaxPort);
-        CheckRange(nameof(SeedEpoch), SeedEpoch, 0, MaxSeedEpoch);
-        CheckRange(nameof(Replicas), Replicas, 1, FormationPlan.MaxReplicationFactor);
-        CheckRange(nameof(MemoryLimit), MemoryLimit, LeastMemoryLimit, int.MaxValue);
-        CheckRange(nameof(FirstSilos), FirstSilos, 1, MaxFirstSilos);
-        CheckRange(nameof(GoneAfter), GoneAfter, 5, 1 << 30);
-        CheckRange(nameof(ForgetAfter), ForgetAfter, 0, 1 << 30);
-        CheckRange(nameof(StopWithin), StopWithin, 1, 600);
-        Check(nameof(Nodes), Nodes, NodeNames is not { } names || (names.All(IsName) && AreDistinct(names)),
-            $"different names separated by commas, each of {NameRule}");
+        foreach (SharedSetting setting in SharedSettings.All)
+            if (setting.FindProblem(this) is { } rule) problems.Add(Describe(setting.Key, setting.ValueIn(this), rule));
+        if (string.IsNullOrWhiteSpace(DataDirectory) || DataDirectory.Contains('\0') || File.Exists(DataDirectory))
+            problems.Add(Describe(nameof(DataDirectory), DataDirectory, "the path of a directory"));
+        if (Instance is < 0 or > Instances.Max)
+            problems.Add(Describe(nameof(Instance), Instance, $"a number from 0 to {Instances.Max}"));
         return problems;
-
-        void CheckRange(string key, int? value, int least, int most) =>
-            Check(key, value, !(value < least || value > most), $"a number from {least} to {most}");
-
-        void Check(string key, object? value, bool isValid, string rule)
-        {
-            if (!isValid) problems.Add(Describe(key, value, rule));
-        }
     }
 
     /// <summary>This instance's port, given the port of instance 0. Zero stands for no port, and stays.</summary>
@@ -169,19 +171,6 @@ public sealed class OrleansRaftSiloOptions
             ? port + offset
             : throw Refuse(key, port, $"at most {IPEndPoint.MaxPort - offset}, because Instance adds {offset} to it");
     }
-
-    /// <summary>Applies the settings about silos that come and go.</summary>
-    internal static SelfRepairOptions Complete(SelfRepairOptions repair, int? forgetAfter, bool refuseEmptyDisk) =>
-        repair with
-        {
-            ForgetAfter = forgetAfter switch
-            {
-                null => repair.ForgetAfter,
-                0 => null,
-                _ => TimeSpan.FromSeconds(forgetAfter.Value),
-            },
-            RefillsEmptyDisks = repair.RefillsEmptyDisks && !refuseEmptyDisk,
-        };
 
     /// <summary>The engine of this name, in any case; null if there is none.</summary>
     internal static StoreEngine? FindEngine(string name) => Enum.GetValues<StoreEngine>().Cast<StoreEngine?>()
@@ -200,13 +189,13 @@ public sealed class OrleansRaftSiloOptions
         return seeds.All(seed => seed is not null && IsHost(seed.Host)) && AreDistinct(seeds);
     }
 
-    private static bool AreDistinct<T>(T[] items) => items.Distinct().Count() == items.Length;
+    internal static bool AreDistinct<T>(T[] items) => items.Distinct().Count() == items.Length;
 
-    private static bool IsName(string name) =>
+    internal static bool IsName(string name) =>
         name.Length is > 0 and <= 100
             && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
 
-    private static bool IsHost(string host) => IPAddress.TryParse(host, out IPAddress? address)
+    internal static bool IsHost(string host) => IPAddress.TryParse(host, out IPAddress? address)
         ? !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
         : Uri.CheckHostName(host) == UriHostNameType.Dns;
 }

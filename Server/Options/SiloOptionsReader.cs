@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Seeds;
@@ -9,69 +8,26 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloOptionsReader(IConfiguration configuration)
     : IConfigureOptions<OrleansRaftSiloOptions>, IValidateOptions<OrleansRaftSiloOptions>
 {
+    /// <summary>The <c>Silo</c> program needs neither of the last two.</summary>
+    private static readonly SharedSetting[] s_settings = [.. SharedSettings.All, new("Instance"), new("Recovering")];
+
     public void Configure(OrleansRaftSiloOptions options)
     {
         IConfigurationSection section = configuration.GetSection(OrleansRaftSiloOptions.Section);
-        List<string> keys = [.. BackupOptionsReader.Keys, .. OrleansRaftSiloSecurityOptions.Keys];
-        options.Seeds = Text(nameof(options.Seeds));
-        options.DataDirectory = Text(nameof(options.DataDirectory)) ?? options.DataDirectory;
-        options.Name = Text(nameof(options.Name));
-        options.Instance = Number(nameof(options.Instance)) ?? 0;
-        options.Address = Text(nameof(options.Address));
-        options.SiloPort = Number(nameof(options.SiloPort));
-        options.GatewayPort = Number(nameof(options.GatewayPort));
-        options.SeedPort = Number(nameof(options.SeedPort));
-        options.SeedEpoch = Number(nameof(options.SeedEpoch));
-        options.Recovering = Flag(nameof(options.Recovering));
-        options.Zone = Text(nameof(options.Zone));
-        options.Replicas = Number(nameof(options.Replicas));
-        options.Nodes = Text(nameof(options.Nodes));
-        options.MemoryLimit = Number(nameof(options.MemoryLimit));
-        ReadEngine(options, Text(nameof(options.Engine)));
-        options.StoresData = Flag(nameof(options.StoresData), otherwise: true);
-        options.FirstSilos = Number(nameof(options.FirstSilos));
-        options.GoneAfter = Number(nameof(options.GoneAfter));
-        options.ForgetAfter = Number(nameof(options.ForgetAfter));
-        options.RefuseEmptyDisk = Flag(nameof(options.RefuseEmptyDisk));
-        options.StopWithin = Number(nameof(options.StopWithin));
+        foreach (SharedSetting setting in s_settings)
+        {
+            if (section.GetSection(setting.Key).ReadList() is { } text && setting.Read(text, options) is { } rule)
+                options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(setting.Key, text, rule));
+        }
         BackupOptionsReader.Read(section, options);
-        options.ReadProblems.AddRange(DescribeUnknownKeys(section, keys));
-
-        string? Text(string key)
-        {
-            keys.Add(key);
-            return section.GetSection(key).ReadList();
-        }
-
-        bool Flag(string key, bool otherwise = false)
-        {
-            if (Text(key) is not { } text) return otherwise;
-            if (!bool.TryParse(text, out bool flag))
-                options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(key, text, "true or false"));
-            return flag;
-        }
-
-        int? Number(string key)
-        {
-            if (Text(key) is not { } text) return null;
-            if (int.TryParse(text, CultureInfo.InvariantCulture, out int number)) return number;
-            options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(key, text, "a whole number"));
-            return null;
-        }
+        options.ReadProblems.AddRange(DescribeUnknownKeys(section,
+            [.. BackupOptionsReader.Keys, .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key)]));
     }
 
     public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options) =>
         options.Validate() is { Count: > 0 } problems
             ? ValidateOptionsResult.Fail(string.Join(" ", problems))
             : ValidateOptionsResult.Success;
-
-    private static void ReadEngine(OrleansRaftSiloOptions options, string? name)
-    {
-        options.Engine = name is null ? null : OrleansRaftSiloOptions.FindEngine(name);
-        if (name is null || options.Engine is not null) return;
-        options.ReadProblems.Add(
-            OrleansRaftSiloOptions.Describe(nameof(options.Engine), name, OrleansRaftSiloOptions.EngineRule));
-    }
 
     /// <summary>If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.</summary>
     private static IEnumerable<string> DescribeUnknownKeys(IConfigurationSection section, List<string> keys) =>

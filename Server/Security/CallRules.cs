@@ -63,7 +63,7 @@ internal static class CallRules
         {
             if (!AdministrationCodec.TryDecodeRequest(batch, out AdministrationRequest request))
                 return "an administration request";
-            return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest
+            return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest or UpgradeStatusRequest
                 ? null
                 : request.GetType().Name;
         }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Storage;
 
@@ -37,28 +36,12 @@ internal static class StoreServices
     {
         store.OutlivesGrains = store.Slots is null;
         store.DiskEngine ??= RocksDbEngine.Instance;
-        if (store.HasStorage || store.Slots is not null) return;
-        OrleansRaftSiloOptions options = services.GetOptions<OrleansRaftSiloOptions>();
+        bool isOwn = !store.HasStorage && store.Slots is null;
+        SharedSettings.Apply(services.GetOptions<OrleansRaftSiloOptions>(), store, isOwn);
+        if (!isOwn) return;
         string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
         store.FindsNodes = true;
         store.OpenStorage = (_, context) => NodeStorage.OpenOwnedAsync(new LocalDisk(directory), context);
-        store.Zone = options.Zone ?? store.Zone;
-        store.Engine = options.Engine ?? store.Engine;
-        if (options.MemoryLimit is { } limit)
-            store.Replica = store.Replica with { MemoryLimitBytes = (long)limit << 20 };
-        store.StoresData &= options.StoresData;
-        if (options.StopWithin is { } seconds) store.StopWithin = TimeSpan.FromSeconds(seconds);
-        PlacementOptions placement = store.Controller.Placement;
-        store.Controller = store.Controller with
-        {
-            Placement = placement with
-            {
-                ReplicaCount = options.Replicas ?? placement.ReplicaCount,
-                GoneAfter = options.GoneAfter is { } gone ? TimeSpan.FromSeconds(gone) : placement.GoneAfter,
-            },
-            SelfRepair = OrleansRaftSiloOptions.Complete(
-                store.Controller.SelfRepair ?? new(), options.ForgetAfter, options.RefuseEmptyDisk),
-        };
     }
 
     private static HealthCheckRegistration Check(

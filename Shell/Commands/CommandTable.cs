@@ -13,9 +13,9 @@ internal static class CommandTable
         new StreamsCommand(), new StateCommand(), new RemindersCommand(),
         new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
         new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
-        new NodesCommand(), new NodeCommand(), new BalanceCommand(), new KillCommand(), new StartNodeCommand(),
-        new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(), new HelpCommand(),
-        new ExitCommand(),
+        new NodesCommand(), new NodeCommand(), new BalanceCommand(), new UpgradeCommand(), new KillCommand(),
+        new StartNodeCommand(), new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(),
+        new HelpCommand(), new ExitCommand(),
     ];
 
     /// <summary>What other stores and shells call some of the commands.</summary>

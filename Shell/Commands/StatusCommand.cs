@@ -6,7 +6,7 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class StatusCommand : ShellCommand
 {
-    private static readonly TimeSpan BackupsWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ExtrasWithin = TimeSpan.FromSeconds(1);
 
     public override string Name => "status";
 
@@ -24,7 +24,8 @@ internal sealed class StatusCommand : ShellCommand
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
         slows_writes=. With scheduled backups, the first line of `backups` follows.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
-        only the oldest version that can read the cluster's data.
+        only the oldest version that can read the cluster's data. Plain status ends with the line of
+        `upgrade status`, on standard error.
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
 
@@ -44,13 +45,17 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-        ScheduleRecord? backups = await FindBackupsAsync(context, status, cancellationToken);
+        ScheduleRecord? backups = await FindExtraAsync(context, status,
+            async token => (await BackupRecords.Schedule.ReadAsync(context.Store, token)).Record, cancellationToken);
+        string? upgrade = arguments.Has("health") ? null : await FindExtraAsync<string>(context, status,
+            async token => await UpgradeCommand.DescribeAsync(context, token), cancellationToken);
         DateTimeOffset now = context.Options.TimeProvider.GetUtcNow();
         if (context.Output.Json is { } json)
         {
             if (!arguments.Has("health")) StatusJson.AddItems(json, status);
             StatusJson.AddHealth(json, status);
             BackupsCommand.Describe(json, backups, now);
+            if (upgrade is not null) json.Text("upgrade", upgrade);
             return;
         }
         List<string> health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
@@ -64,24 +69,25 @@ internal sealed class StatusCommand : ShellCommand
         // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
         foreach (string line in health) await context.Options.Log.WriteLineAsync(line);
+        if (upgrade is not null) await context.Options.Log.WriteLineAsync(upgrade);
     }
 
     /// <summary>The status must also come from a cluster that cannot serve data, or does not serve it to this user.
     /// </summary>
-    private static async Task<ScheduleRecord?> FindBackupsAsync(
-        ShellContext context, ClusterStatus status, CancellationToken cancellationToken)
+    private static async Task<T?> FindExtraAsync<T>(ShellContext context, ClusterStatus status,
+        Func<CancellationToken, Task<T?>> find, CancellationToken cancellationToken) where T : class
     {
         if (status.Groups.Any(group => group.Leader is null)) return null;
-        using var limit = new CancellationTokenSource(BackupsWithin, context.Options.TimeProvider);
+        using var limit = new CancellationTokenSource(ExtrasWithin, context.Options.TimeProvider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            return (await BackupRecords.Schedule.ReadAsync(context.Store, both.Token)).Record;
+            return await find(both.Token);
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested
             && failure is KeyValueException or BackupException or OperationCanceledException)
         {
-            // `backups` reports this failure.
+            // `backups` and `upgrade status` report this failure.
             return null;
         }
     }

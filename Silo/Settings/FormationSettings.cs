@@ -1,5 +1,5 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
+using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Silo;
 
@@ -25,7 +25,8 @@ internal sealed record FormationSettings
 
     public IReadOnlyList<byte[]>? SplitKeys { get; init; }
 
-    public static FormationSettings Read(SettingsReader reader, IReadOnlyList<Slot>? slots, bool usesSeeds)
+    public static FormationSettings Read(
+        SettingsReader reader, OrleansRaftOptions shared, IReadOnlyList<Slot>? slots, bool usesSeeds)
     {
         string all = slots is null ? "silo-1,silo-2,silo-3" : string.Join(',', slots.Select(slot => slot.Name));
         string[] nodes = [.. reader.Text("Nodes", all).Split(',', StringSplitOptions.TrimEntries)];
@@ -45,14 +46,12 @@ internal sealed record FormationSettings
                 || (reader.Flag("AutoJoin") && slots is null && !nodes.Contains(reader.Text("Name", ""))),
             FindsNodes = hasDefaultNodes && !reader.Flag("Join") && (reader.Has("FirstSilos") || !usesDefaultNodes),
             HasDefaultNodes = hasDefaultNodes,
-            KeepsFormats = reader.Flag("KeepFormats"),
-            Groups = reader.Number("Groups", null, 1, StoreNodeOptions.MaxGroups),
-            SplitKeys = reader.Keys("SplitAt"),
+            KeepsFormats = shared.KeepFormats,
+            Groups = shared.Groups,
+            SplitKeys = shared.SplitKeys,
         };
         reader.Check("Join", slots is null || !settings.Joins,
             "left out with Slots (--slots): silos join and leave automatically");
-        reader.Check("Groups", settings.Groups is not { } groups || settings.SplitKeys is not { } keys
-            || keys.Count + 1 == groups, "left out with SplitAt (--split-at), or one more than its keys");
         return settings;
     }
 }

@@ -1,6 +1,8 @@
 using System.Globalization;
-using System.Text;
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
@@ -12,9 +14,10 @@ internal sealed class SettingsReader(IConfigurationSection section)
 
     public IReadOnlyList<string> Problems => _problems;
 
-    public bool Has(string key) => section[key] is not null;
+    public bool Has(string key) => section.GetSection(key).ReadList() is not null;
 
-    public string Text(string key, string otherwise) => section[key] ?? otherwise;
+    /// <summary>A JSON array counts as its items, separated by commas.</summary>
+    public string Text(string key, string otherwise) => section.GetSection(key).ReadList() ?? otherwise;
 
     public bool Flag(string key)
     {
@@ -57,55 +60,28 @@ internal sealed class SettingsReader(IConfigurationSection section)
         return null;
     }
 
-    public List<byte[]>? Keys(string key)
+    /// <summary>Reads those of the <see cref="SharedSettings"/> that go to the store. Bad values are left out.</summary>
+    public OrleansRaftOptions Store()
     {
-        if (section[key] is not { } text) return null;
-        var keys = new List<byte[]>();
-        foreach (string word in text.Split(','))
+        SharedSetting[] given = [.. SharedSettings.All.Where(setting => setting.ToStore is not null && Has(setting.Key))];
+        (OrleansRaftSiloOptions all, OrleansRaftSiloOptions valid) = (new(), new());
+        string?[] broken = [.. given.Select(setting =>
+            setting.Range is not null && !int.TryParse(Text(setting.Key, ""), NumberStyles.None, null, out _)
+                ? setting.RangeRule
+                : setting.Read(Text(setting.Key, ""), all))];
+        foreach ((SharedSetting setting, string? unreadable) in given.Zip(broken))
         {
-            bool valid = TryUnescape(word, out byte[] bytes) && bytes.Length > 0
-                && (keys.Count == 0 || bytes.AsSpan().SequenceCompareTo(keys[^1]) > 0);
-            Check(key, valid, $"non-empty keys in ascending order, with \\xHH for a byte ('{word}' is invalid)");
-            keys.Add(bytes);
+            if ((unreadable ?? setting.FindProblem(all)) is { } rule) Check(setting.Key, valid: false, rule);
+            else setting.Read(Text(setting.Key, ""), valid);
         }
-        return keys;
+        var store = new OrleansRaftOptions();
+        SharedSettings.Apply(valid, store);
+        return store;
     }
 
     public void Check(string key, bool valid, string rule)
     {
         string option = SiloSettings.All.First(o => o.Key == key).Option;
-        if (!valid) _problems.Add($"{SiloSettings.Section}:{key} ({option}) is '{section[key]}'; it must be {rule}.");
-    }
-
-    private static bool TryUnescape(string word, out byte[] bytes)
-    {
-        using var output = new MemoryStream();
-        bytes = [];
-        for (int i = 0; i < word.Length; i++)
-        {
-            if (word[i] != '\\')
-            {
-                output.Write(
-                    Encoding.UTF8.GetBytes(word, i, char.IsHighSurrogate(word[i]) && i + 1 < word.Length ? 2 : 1));
-                if (char.IsHighSurrogate(word[i])) i++;
-            }
-            else if (i + 1 < word.Length && word[i + 1] == '\\')
-            {
-                output.WriteByte((byte)'\\');
-                i++;
-            }
-            else if (i + 3 < word.Length && word[i + 1] == 'x' && byte.TryParse(word.AsSpan(i + 2, 2),
-                NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out byte value))
-            {
-                output.WriteByte(value);
-                i += 3;
-            }
-            else
-            {
-                return false;
-            }
-        }
-        bytes = output.ToArray();
-        return true;
+        if (!valid) _problems.Add($"{SiloSettings.Section}:{key} ({option}) is '{Text(key, "")}'; it must be {rule}.");
     }
 }

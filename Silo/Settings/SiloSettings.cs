@@ -66,6 +66,8 @@ internal sealed record SiloSettings
             "to hand over its leadership (default 15)."),
         ("KeepFormats", "--keep-formats", "After an upgrade, the cluster keeps the formats of the previous version, so "
             + "that it can go back."),
+        ("KeepFormatsFor", "--keep-formats-for", "For how many seconds an upgraded cluster keeps the formats of the "
+            + "previous version, unless 'upgrade finish' comes first (default 86400)."),
         ("MemoryLimit", "--memory-limit", "The most memory that the store may use, in MiB (default: three quarters " +
             "of the heap's limit, or a quarter with rows on disk)."),
         ("Engine", "--engine", "Where the silo keeps its rows: Disk or Memory. A directory of the other engine is " +
@@ -121,21 +123,22 @@ internal sealed record SiloSettings
     public static SiloSettings? Read(IConfiguration configuration, out IReadOnlyList<string> problems)
     {
         var reader = new SettingsReader(configuration.GetSection(Section));
-        StorageSettings storage = StorageSettings.Read(reader);
+        OrleansRaftOptions shared = reader.Store();
+        StorageSettings storage = StorageSettings.Read(reader, shared);
         ClusteringSettings clustering = ClusteringSettings.Read(reader, storage);
-        FormationSettings formation = FormationSettings.Read(reader, storage.Slots, clustering.UsesSeeds);
+        FormationSettings formation = FormationSettings.Read(reader, shared, storage.Slots, clustering.UsesSeeds);
         var settings = new SiloSettings
         {
             Name = ReadName(reader, formation, storage),
-            Zone = reader.Text("Zone", ""),
+            Zone = shared.Zone,
             Formation = formation,
             Storage = storage,
             Clustering = clustering,
             Network = NetworkSettings.Read(reader),
-            Controller = ReadController(reader, storage),
+            // A slot outlives its silo.
+            Controller = storage.Slots is null ? shared.Controller : shared.Controller with { SelfRepair = null },
             Backups = BackupArguments.Read(configuration.GetSection(Section), out IReadOnlyList<string> ofBackups),
-            StopWithin = TimeSpan.FromSeconds(
-                reader.Number("StopWithin", OrleansRaftOptions.DefaultStopSeconds, 1, 600) ?? 0),
+            StopWithin = shared.StopWithin,
             Collector = reader.Endpoint("Otlp"),
         };
         problems = [.. reader.Problems, .. ofBackups, .. SecuritySettings.Check(configuration.GetSection(Section))];
@@ -191,29 +194,5 @@ internal sealed record SiloSettings
             reader.Check("DataDirectory", valid: false, $"a directory that can be read ({failure.Message})");
             return "";
         }
-    }
-
-    private static ControllerOptions ReadController(SettingsReader reader, StorageSettings storage)
-    {
-        var placement = new PlacementOptions
-        {
-            ReplicaCount = reader.Number("Replicas", 3, 1, FormationPlan.MaxReplicationFactor) ?? 0,
-            MergeBytes = (reader.Number("MergeSize", 0, 0, 1 << 19) ?? 0L) << 20,
-            GoneAfter = TimeSpan.FromSeconds(reader.Number("GoneAfter", 600, 5, 1 << 30) ?? 0),
-            MaxMoves = reader.Number("Moves", 4, 1, 1000) ?? 0,
-        };
-        if (reader.Number("SplitSize", null, 1, 1 << 20) is { } splitSize)
-            placement = placement with { SplitBytes = (long)splitSize << 20 };
-        reader.Check("MergeSize", placement.MergeBytes <= placement.SplitBytes / 2,
-            "at most half of SplitSize (--split-size)");
-        SelfRepairOptions repair = OrleansRaftSiloOptions.Complete(
-            new(), reader.Number("ForgetAfter", null, 0, 1 << 30), reader.Flag("RefuseEmptyDisk"));
-        return new ControllerOptions
-        {
-            IsBalanceOn = !reader.Flag("NoBalance"),
-            Placement = placement,
-            // A slot outlives its silo.
-            SelfRepair = storage.Slots is null ? repair : null,
-        };
     }
 }

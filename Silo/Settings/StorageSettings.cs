@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Silo;
@@ -35,22 +36,20 @@ internal sealed record StorageSettings
     /// <summary>The directory with the silo's name belongs to the store alone.</summary>
     public string ClusteringDirectoryOf(NodeName silo) => Directory ?? Path.Combine(Data, $"{silo}.clustering");
 
-    public static StorageSettings Read(SettingsReader reader)
+    public static StorageSettings Read(SettingsReader reader, OrleansRaftOptions shared)
     {
         var settings = new StorageSettings
         {
             Data = reader.Text("Data", "./data"),
             Directory = reader.Has("DataDirectory") ? reader.Text("DataDirectory", "") : null,
-            StoresData = !reader.Has("StoresData") || reader.Flag("StoresData"),
+            StoresData = shared.StoresData,
             Slots = reader.Slots(),
-            LogSegmentBytes = (reader.Number("LogSegment", 32, 1, 1024) ?? 0) << 20,
-            SnapshotLogBytes = (reader.Number("SnapshotAfter", 32, 1, 1 << 20) ?? 0L) << 20,
-            MemoryLimitBytes =
-                (long?)reader.Number("MemoryLimit", null, OrleansRaftSiloOptions.LeastMemoryLimit, int.MaxValue) << 20,
-            Engine = OrleansRaftSiloOptions.FindEngine(reader.Text("Engine", "")),
+            LogSegmentBytes = shared.LogSegmentBytes,
+            SnapshotLogBytes = shared.Replica.SnapshotLogBytes,
+            MemoryLimitBytes = shared.Replica.MemoryLimitBytes,
+            Engine = shared.Engine,
             FlushToDisk = !reader.Flag("NoFsync"),
         };
-        reader.Check("Engine", !reader.Has("Engine") || settings.Engine is not null, OrleansRaftSiloOptions.EngineRule);
         reader.Check("Data", !string.IsNullOrWhiteSpace(settings.Data), "a directory");
         reader.Check("DataDirectory", settings.Directory?.Trim() != "", "a directory");
         reader.Check("StoresData", settings.StoresData || settings.Slots is null, "left out with Slots (--slots)");

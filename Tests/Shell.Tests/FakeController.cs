@@ -56,6 +56,7 @@ internal sealed class FakeController
                 ListNodesRequest => Done("nodes") with { Nodes = [.. _nodes.Select(node => Overview(node.Key))] },
                 BalanceStatusRequest => Done("balance") with { Balance = new BalanceOverview(
                     _isOn, [.. _jobs.Values.Select(job => job.Text)], [.. Enumerable.Reverse(_recent)]) },
+                UpgradeStatusRequest or FinishUpgradeRequest => Done("formats 0.4.0: a fake"),
                 SwitchBalanceRequest balance => Switch(balance.On),
                 _ => Follow(request),
             };

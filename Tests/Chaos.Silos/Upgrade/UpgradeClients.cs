@@ -68,6 +68,29 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     public async Task RequireReleasedCommandsAsync()
     {
         await (released.IsFirst ? RequireNewCommandsRefusedAsync() : WaitForNewCommandsAsync());
+        await (released.HasRanges ? DeleteRangeAsync() : RequireRangesRefusedAsync());
+        Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
+    }
+
+    /// <summary>Waits for the formats of 0.3.0. The cluster must keep them until the upgrade is finished.</summary>
+    public async Task WaitForHeldFormatsAsync()
+    {
+        await PostgresServer.WaitUntilAsync("the cluster keeps the formats of 0.3.0", async () =>
+            (await Administration.AdministerAsync(new UpgradeStatusRequest())).Text
+                .StartsWith("formats 0.3.0: kept for 2", StringComparison.Ordinal));
+        await DeleteRangeAsync();
+    }
+
+    public async Task FinishUpgradeAsync()
+    {
+        await WaitForHeldFormatsAsync();
+        await Administration.CompleteAsync(new FinishUpgradeRequest(), TimeProvider.System);
+        await PostgresServer.WaitUntilAsync("the cluster uses the newest formats",
+            async () => await ((KvClient)Store).GetFormatsAsync() == "0.4.0");
+    }
+
+    private async Task RequireRangesRefusedAsync()
+    {
         await RefusedAsync<UpgradeNeededException>("range delete", () => Store.DeleteRangeAsync(KeyRange.Prefix("new")));
         foreach (string gateway in gateways.Split(','))
         {
@@ -77,13 +100,10 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
             Assert.Equal("UpgradeNeeded", refusal.Code);
             Assert.Contains("version 0.3.0", refusal.Message, StringComparison.Ordinal);
         }
-        Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
     }
 
-    public async Task WaitForNewerFormatsAsync()
+    private async Task DeleteRangeAsync()
     {
-        await PostgresServer.WaitUntilAsync("the cluster uses newer formats",
-            async () => await ((KvClient)Store).GetFormatsAsync() != released.Version);
         await Store.PutAsync("range", "1");
         Assert.Equal(1, await Store.DeleteRangeAsync(KeyRange.Prefix("range")));
     }

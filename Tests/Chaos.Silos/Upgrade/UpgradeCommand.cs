@@ -62,6 +62,10 @@ internal sealed record ReleasedPrograms(string Silo, string Kv)
     /// <summary>Whether the release lacks row versions, transactions and watches.</summary>
     public bool IsFirst => Version == "0.1.0";
 
+    /// <summary>Whether the release has range deletes. An upgrade from it can be rolled back without KeepFormats.
+    /// </summary>
+    public bool HasRanges => Version is not ("0.1.0" or "0.2.0");
+
     public static ReleasedPrograms In(string folder) => new(Find(folder, "Silo"), Find(folder, "Client"));
 
     private static string Find(string folder, string project)

@@ -37,8 +37,9 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
     private async Task GoForwardBackAndForwardAsync(UpgradeClients clients)
     {
         await InitDatabaseAsync(_current);
-        _silos.KeepFormats(true);
+        _silos.KeepFormats(!released.HasRanges);
         await UpgradeAsync(_current, s_all);
+        if (released.HasRanges) await clients.WaitForHeldFormatsAsync();
         await clients.FillAsync();
         await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(released.Silo, s_all, "--back");
@@ -51,7 +52,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
-        await clients.WaitForNewerFormatsAsync();
+        await clients.FinishUpgradeAsync();
         Console.WriteLine("  the formats are newer, so the script must refuse to go back");
         Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back", "--version", released.Version],
             _ => throw new InvalidOperationException("The script restarted a silo.")));
@@ -67,7 +68,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(_current, [2]);
         await clients.WaitForNewCommandsAsync();
-        await clients.WaitForNewerFormatsAsync();
+        await clients.FinishUpgradeAsync();
     }
 
     private async Task UpgradeAsync(string program, int[] silos, params string[] options)

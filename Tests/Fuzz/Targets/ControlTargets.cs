@@ -144,7 +144,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
     {
         var group = new GroupId((uint)random.Number());
         NodeName one = new("n" + random.Text(6)), other = new("n" + random.Text(6));
-        AdministrationRequest request = random.Below(12) switch
+        AdministrationRequest request = random.Below(14) switch
         {
             0 => new ListGroupsRequest(),
             1 => new ListNodesRequest(),
@@ -157,6 +157,8 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             8 => new ReplaceNodeRequest(one) { Store = random.OneIn(2) ? new StoreId(random.Guid()) : null },
             9 => new SwitchBalanceRequest(random.OneIn(2)),
             10 => new MergeGroupsRequest(group, new GroupId((uint)random.Number())),
+            11 => new UpgradeStatusRequest(),
+            12 => new FinishUpgradeRequest(),
             _ => new BalanceStatusRequest(),
         };
         return AdministrationCodec.Encode(request with { IsRepeat = random.OneIn(2) });

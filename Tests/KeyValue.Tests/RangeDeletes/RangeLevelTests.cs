@@ -21,7 +21,8 @@ public sealed class RangeLevelTests
                 ?? options with { KnownLevel = FeatureLevel.Versions },
         });
         _client = _cluster.CreateClient();
-        _cluster.RunFor(Seconds(5));
+        // After a minute with older nodes, the cluster no longer counts as new.
+        _cluster.RunFor(Seconds(70));
         _cluster.Put(_client, "a", "1");
     }
 

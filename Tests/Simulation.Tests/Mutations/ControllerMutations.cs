@@ -55,6 +55,13 @@ public sealed class ControllerMutations
     });
 
     [Fact]
+    public void Detects_a_way_back_that_a_rollback_has_shortened() => Mutation.IsFound(
+        FaultPoint.HoldOutlivesRollback, "the way back closed", faults =>
+    {
+        for (int seed = 0; seed < 20; seed++) new FormatHoldModel(seed, faults).Run();
+    });
+
+    [Fact]
     public void Detects_a_deposed_controller_that_still_answers() => Mutation.IsFound(
         FaultPoint.ReplacedControllerAnswers, "is cut off, and says who is there", faults =>
     {

@@ -1,0 +1,41 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Raises the cluster's <see cref="FeatureLevel"/> and announces it. Used under the controller's lock.</summary>
+internal sealed class LevelKeeper(IControlNode node, ILogger logger)
+{
+    private int _told = -1;
+    private bool _hasLoggedHold;
+
+    public Func<DateTimeOffset> UtcNow { get; init; } = () => DateTimeOffset.UnixEpoch;
+
+    /// <summary>
+    /// Whether a node that reports level 0 can be told the level all the same. A new node with KeepFormats reports 0,
+    /// as one of version 0.1.0 does.
+    /// </summary>
+    public Func<NodeName, bool> ReadsLevel { get; init; } = _ => false;
+
+    public void Raise(MetaRegistry registry, bool endsHold = false)
+    {
+        if (registry.RaiseLevel(node.Now, endsHold))
+            ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
+        if (_hasLoggedHold || !registry.IsHeld(node.Now)) return;
+        _hasLoggedHold = true;
+        string formats = registry.DescribeFormats(node.Now);
+        ControlLog.FormatsHeld(logger, node.Name, FeatureLevel.Highest.Program, formats);
+    }
+
+    /// <summary>Announces a new level to all nodes as soon as it is durable, because clients are waiting for it.</summary>
+    public void Tell(MetaRegistry? registry, SortedDictionary<NodeName, List<Decision>> orders)
+    {
+        if (registry is null || registry.LevelToTell(node.Now) is var level && level == _told) return;
+        _told = level;
+        if (level <= 0) return;
+        foreach (NodeName name in registry.Nodes.Keys) orders.TryAdd(name, []);
+    }
+
+    /// <summary>Call this when the controller resigns.</summary>
+    public void Reset() => (_told, _hasLoggedHold) = (-1, false);
+}

@@ -1,0 +1,38 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Says why a silo without seeds runs alone, and stops one that was meant to have seeds.</summary>
+internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options, SiloFolder folder,
+    ILogger<LoneSilo> logger, IConfiguration? configuration = null)
+{
+    private const string Variable = "OrleansRaft__Seeds";
+
+    private const string Unread = $"The environment variable {Variable} is set, but this host's configuration does not "
+        + "read the environment. Build the host with Host.CreateApplicationBuilder, or call "
+        + "ConfigureAppConfiguration(configuration => configuration.AddEnvironmentVariables()) before UseOrleans.";
+
+    /// <summary>Tests replace the environment.</summary>
+    public Func<string, string?> ReadVariable { private get; init; } = Environment.GetEnvironmentVariable;
+
+    /// <exception cref="OrleansConfigurationException">The silo would form a store of its own by mistake.</exception>
+    public void Check()
+    {
+        if (options.Value.Seeds is not null) return;
+        if (string.IsNullOrEmpty(ReadVariable(Variable) ?? ReadVariable($"{Variable}__0"))
+            || configuration?.GetSection("OrleansRaft:Seeds").Exists() == true)
+            LogAlone(logger, folder.StoreDirectory);
+        // A silo that has served alone keeps serving its data.
+        else if (folder.HasStore) LogUnread(logger, folder.StoreDirectory, Unread);
+        else throw new OrleansConfigurationException($"{Unread} Without seeds, this silo would form a store alone.");
+    }
+
+    [LoggerMessage(504, LogLevel.Information, "This silo runs alone, because OrleansRaft:Seeds is not set. The only "
+        + "copy of its data is in {Directory}.")]
+    private static partial void LogAlone(ILogger logger, string directory);
+
+    [LoggerMessage(505, LogLevel.Warning, "This silo runs alone, with its own store in {Directory}. {Reason}")]
+    private static partial void LogUnread(ILogger logger, string directory, string reason);
+}
