@@ -54,6 +54,8 @@ public static class OrleansRaftSiloBuilderExtensions
         services.TryAddSingleton(s => s.GetRequiredService<SiloStore>().Administration);
         services.AddSingleton<SiloRoutes>();
         services.AddSingleton<RouteLearner>();
+        services.AddSingleton<OldSiloGuard>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OldSiloEviction>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreGuest>();
         services.AddGrainDirectory<NoDirectory>(NoDirectory.Name, (_, _) => new NoDirectory());
         builder.AddPlacementDirector<SiloNamePlacement, SiloNamePlacementDirector>();

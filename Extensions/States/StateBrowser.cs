@@ -32,8 +32,7 @@ internal sealed class StateBrowser(IKeyValueStore store)
         bool isPastOld = after is not null && StateAddress.Parse(after) is { OldHash: null };
         if (!isPastOld)
         {
-            string old = StateKind.OldRoot + (filter.Service is null ? "" : $"{filter.Service}/");
-            await foreach (var found in ScanAsync(old, keysOnly, after, token))
+            await foreach (var found in ScanOldAsync(filter.Service, keysOnly, after, token))
                 if (filter.Takes(found.Address)) yield return found;
         }
         await foreach (StateKind kind in KindsAsync(filter, token))
@@ -48,6 +47,21 @@ internal sealed class StateBrowser(IKeyValueStore store)
             {
                 yield return (address, new KeyValueEntry(address.RowKey, row));
             }
+        }
+    }
+
+    /// <summary>Lists the states that still have the keys of 0.2.0, and leaves out strays.</summary>
+    /// <param name="service">Null for all services.</param>
+    public async IAsyncEnumerable<(StateAddress Address, KeyValueEntry Row)> ScanOldAsync(
+        string? service, bool keysOnly, byte[]? after, [EnumeratorCancellation] CancellationToken token)
+    {
+        (string? last, bool hasMoved) = (null, false);
+        await foreach (var found in
+            ScanAsync(StateKind.OldRoot + (service is null ? "" : $"{service}/"), keysOnly, after, token))
+        {
+            if (found.Address.Kind.Service is var own && own != last)
+                (last, hasMoved) = (own, await StateLayout.Of(store, own).ReadAsync(token) == LayoutStage.Moved);
+            if (!hasMoved) yield return found;
         }
     }
 

@@ -19,7 +19,9 @@ internal enum LayoutStage : byte
 /// <summary>Moves one service's states from the keys of 0.2.0 to keys that begin with the grain type.</summary>
 /// <remarks>
 /// Invariant: a state has at most one row, and that row only moves from the old key to the new one, with its bytes
-/// unchanged. An empty store gets no row from this class before its first state, so that it can still be restored.
+/// unchanged. Once the move has ended, a row under an old key is a stray, which is neither read nor moved, because its
+/// state may have been written or deleted since. An empty store gets no row from this class before its first state, so
+/// that it can still be restored.
 /// </remarks>
 /// <param name="isUpgraded">Whether every silo knows the new keys.</param>
 internal sealed class StateLayout(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded)
@@ -40,6 +42,10 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
 
     /// <summary>The stage, or an earlier one.</summary>
     public LayoutStage Known => _known;
+
+    /// <summary>The layout for a tool, which never begins the move.</summary>
+    public static StateLayout Of(IKeyValueStore store, string service) =>
+        new(store, service, () => Task.FromResult(false));
 
     public async Task<LayoutStage> ReadAsync(CancellationToken token, Consistency consistency = default)
     {
@@ -93,24 +99,33 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
     /// <returns>How many rows this call has moved.</returns>
     public async Task<long> MoveAllAsync(CancellationToken token)
     {
+        if (await ReadAsync(token) == LayoutStage.Moved) return 0;
         long count = 0;
-        await foreach ((StateAddress, KeyValueEntry)[] page in store.ScanAsync(_oldRows, default, token)
-            .Select(row => (Address: StateAddress.Parse(row.Key.Span), Row: row))
-            .Where(found => found.Address is not null)
-            .Select(found => (found.Address!, found.Row with
-            {
-                Value = found.Row.Value.Length <= MostBatchedBytes ? found.Row.Value.ToArray() : default,
-            })).Chunk(PageRows))
-        {
-            count += (await Task.WhenAll(page.Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
-        }
-        if (_known != LayoutStage.Moved) await EnterAsync(LayoutStage.Moved, token);
+        await foreach (KeyValueEntry[] page in store.ScanAsync(_oldRows, default, token).Select(Trim).Chunk(PageRows))
+            count += await MoveAsync(page, token);
+        await EnterAsync(LayoutStage.Moved, token);
         return count;
     }
 
-    /// <summary>Moves one row, unless it has moved. The move must have begun.</summary>
-    /// <returns>Whether this call has moved it.</returns>
-    public async Task<bool> MoveAsync(StateAddress address, CancellationToken token)
+    /// <summary>Copies a row for <see cref="MoveAsync(KeyValueEntry[], CancellationToken)"/>, without a large value.
+    /// </summary>
+    public static KeyValueEntry Trim(KeyValueEntry row) =>
+        new(row.Key.ToArray(), row.Value.Length <= MostBatchedBytes ? row.Value.ToArray() : default);
+
+    /// <summary>Moves these old rows, whether or not the move has ended. It must have begun.</summary>
+    /// <returns>How many rows this call has moved.</returns>
+    public async Task<int> MoveAsync(KeyValueEntry[] rows, CancellationToken token) => (await Task.WhenAll(rows
+        .Select(row => (Address: StateAddress.Parse(row.Key.Span)!, Row: row)).Where(found => found.Address is not null)
+        .Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
+
+    /// <summary>Moves a state's row ahead of the others, if the move is under way.</summary>
+    public async Task MoveEarlyAsync(StateAddress address, CancellationToken token)
+    {
+        if (await ReadAsync(token) == LayoutStage.Moving) await MoveAsync(address, token);
+    }
+
+    /// <returns>Whether this call has moved the row.</returns>
+    private async Task<bool> MoveAsync(StateAddress address, CancellationToken token)
     {
         byte[] old = address.OldRowKey;
         while (await store.ReadAsync(old, default, token) is { } row)

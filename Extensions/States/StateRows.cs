@@ -48,11 +48,15 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
             ? ChangeNewAsync(address, expected, change, token)
             : ChangeEitherAsync(address, expected, change, token);
 
-    /// <remarks>In this order, a row that moves between the two reads is found.</remarks>
-    private async Task<StoredRecord?> ReadEitherAsync(StateAddress address, CancellationToken token) =>
-        await Records.ReadAsync(address.OldRowKey, token) is { } old
-            ? AsOld(old)
-            : await Records.ReadAsync(address.RowKey, token);
+    /// <remarks>In this order, a row that moves between the reads is found.</remarks>
+    private async Task<StoredRecord?> ReadEitherAsync(StateAddress address, CancellationToken token)
+    {
+        StoredRecord? old = await Layout.ReadAsync(token) == LayoutStage.Moved
+            ? null
+            : await Records.ReadAsync(address.OldRowKey, token);
+        if (old is not null && Layout.Known == LayoutStage.Old) return AsOld(old);
+        return await Records.ReadAsync(address.RowKey, token) ?? (old is null ? null : AsOld(old));
+    }
 
     private async Task<RecordWrite> ChangeEitherAsync(
         StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
@@ -60,7 +64,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         if (await TryChangeOldAsync(address, expected, change, token) is { } old) return old;
         if (expected.OldStamp is { } stamp)
         {
-            await Layout.MoveAsync(address, token);
+            await Layout.MoveEarlyAsync(address, token);
             VersionedValue? moved = await store.ReadAsync(address.RowKey, default, token);
             if (moved is null || RecordHead.StampOf(moved.Value.Span) != stamp)
                 return new RecordWrite(Applied: false, new(moved?.Version ?? 0, HasChunks: false));
@@ -69,7 +73,7 @@ internal sealed class StateRows(IKeyValueStore store, string service, Func<Task<
         else if (expected.Number == 0 && Layout.Known == LayoutStage.Moving)
         {
             // No old row can appear any more, so after this the new key alone decides.
-            await Layout.MoveAsync(address, token);
+            await Layout.MoveEarlyAsync(address, token);
         }
         return await ChangeNewAsync(address, expected, change, token);
     }

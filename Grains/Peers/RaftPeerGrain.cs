@@ -16,7 +16,8 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [StoreGrain("raftpeer")]
 [Reentrant, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
-internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logger) : Grain, IRaftPeerGrain
+internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger<RaftPeerGrain> logger)
+    : Grain, IRaftPeerGrain, IIncomingGrainCallFilter
 {
     /// <summary>How long to wait before a replica that could not be opened is opened again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
@@ -59,6 +60,8 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, ILogger<RaftPeerGrain> logg
         }
         return Task.CompletedTask;
     }
+
+    public Task Invoke(IIncomingGrainCallContext context) => guard.InvokeAsync(context, nodes.SiloName);
 
     public Task<PeerInfo> Start() => Task.FromResult(
         _replica is { } replica ? _node!.Peers.Describe(replica) : _node!.Peers.DescribeClosed(_key.Group));

@@ -12,8 +12,8 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [Reentrant]
 internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggerFactory,
-    SiloNodes nodes, SiloRoutes routes, Departures departures)
-    : GrainService(id, silo, loggerFactory), ISiloTransport
+    SiloNodes nodes, SiloRoutes routes, Departures departures, OldSiloGuard guard)
+    : GrainService(id, silo, loggerFactory), ISiloTransport, IIncomingGrainCallFilter
 {
     // Frames are unpacked on the node loop, so that all messages of a frame are delivered before any of the receiving
     // replicas runs. They are unpacked one at a time; otherwise a small frame could overtake a large one.
@@ -21,6 +21,8 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
         nodes.Loop, maxConcurrencyLevel: 1, maxItemsPerTask: FrameWindow.MaxFrames).ExclusiveScheduler;
 
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
+
+    public Task Invoke(IIncomingGrainCallContext context) => guard.InvokeAsync(context, nodes.SiloName);
 
     // HideScheduler keeps continuations off the intake scheduler. To run a continuation inline, that scheduler would
     // block one of the loop's threads while waiting for the loop itself.

@@ -78,6 +78,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: $"{node} is not up");
         IRaftPeerGrain peer = _peers.GetOrAdd(new PeerKey(group, node), static (key, grains) =>
             grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains);
+        OldSiloGuard.Introduce(request.Batch.Span);
         Task<GroupReplyMessage> call = nodes.Network.AskLeaving(node, group, request)
             ?? peer.Execute((byte)request.Kind, Payload.Of(request.Batch));
         // This wait does not throw; the call's outcome is checked below.

@@ -60,7 +60,7 @@ internal sealed class StateRoutes(Backend backend)
     /// <remarks>The keys of version 0.2.0 are not ordered by type, so only a sample of those is read.</remarks>
     private async Task<Paged<StateRow>> TypesAsync(Call call) =>
         new(await States.KindsAsync(new StateFilter(), call.Token).Take(10 * Limits.PageRows)
-            .Union(States.ScanAsync(StateKind.OldRoot, keysOnly: true, after: null, call.Token).Take(Limits.PageRows)
+            .Union(States.ScanOldAsync(service: null, keysOnly: true, after: null, call.Token).Take(Limits.PageRows)
                 .Select(old => old.Address.Kind))
             .Select(kind => StateRow.Of(kind)).ToListAsync(call.Token));
 

@@ -17,11 +17,10 @@ internal sealed partial class StateWorker(
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
-    /// <summary>After the move, only an import brings old keys, so they are looked for this seldom.</summary>
-    private const int TurnsPerLateMove = 60;
-
     /// <summary>A silo without the rule, as in a rolling deployment, writes states without deadlines.</summary>
     private static readonly TimeSpan DeadlinesPeriod = TimeSpan.FromDays(1);
+
+    private bool _hasLookedForStrays;
 
     private StateRows Rows => states.Rows;
 
@@ -35,15 +34,15 @@ internal sealed partial class StateWorker(
             RepeatAsync("remove expired states", ExpireAsync, running.Token));
     }
 
-    private async Task RepeatAsync(string job, Func<int, CancellationToken, Task> work, CancellationToken token)
+    private async Task RepeatAsync(string job, Func<CancellationToken, Task> work, CancellationToken token)
     {
         string? reported = null;
-        for (int turn = 1; !token.IsCancellationRequested; turn++)
+        while (!token.IsCancellationRequested)
         {
             try
             {
                 await Task.Delay(Period, token);
-                if (lifetime.ApplicationStarted.IsCancellationRequested) await work(turn, token);
+                if (lifetime.ApplicationStarted.IsCancellationRequested) await work(token);
                 reported = null;
             }
 #pragma warning disable CA1031 // The next turn does the work of one that has failed.
@@ -58,27 +57,26 @@ internal sealed partial class StateWorker(
         }
     }
 
-    private async Task MoveAsync(int turn, CancellationToken token)
+    private async Task MoveAsync(CancellationToken token)
     {
         StateLayout layout = Rows.Layout;
         LayoutStage stage = await layout.ReadAsync(token, Consistency.Stale);
-        if (stage == LayoutStage.Moved && turn % TurnsPerLateMove != 0) return;
-        if (stage != LayoutStage.Moving && !await layout.HasOldRowsAsync(Consistency.Stale, token)) return;
+        if (stage == LayoutStage.Moved)
+        {
+            if (!_hasLookedForStrays && await layout.HasOldRowsAsync(default, token))
+                LogStrays(logger, $"{StateKind.OldRoot}{Rows.Service}/");
+            _hasLookedForStrays = true;
+            return;
+        }
+        if (stage == LayoutStage.Old && !await layout.HasOldRowsAsync(Consistency.Stale, token)) return;
         if (await layout.AdvanceAsync(token) == LayoutStage.Old) return;
         await AloneAsync("layout", async () =>
         {
-            if (await layout.MoveAllAsync(token) is not (> 0 and var count)) return;
-            LogMoved(logger, count);
-            // Rows that were imported after the move have no entries.
-            if (stage == LayoutStage.Moved)
-            {
-                await Rows.Catalog.ChangeAsync(catalog => catalog.Indexes.Select(index => index.Shape).Distinct()
-                    .Aggregate(catalog, (all, shape) => all.Rebuild(shape)), token);
-            }
+            if (await layout.MoveAllAsync(token) is > 0 and var count) LogMoved(logger, count);
         }, token);
     }
 
-    private async Task BuildAsync(int turn, CancellationToken token)
+    private async Task BuildAsync(CancellationToken token)
     {
         if (Rows.Layout.Known != LayoutStage.Moved) return;
         foreach (StateRules rules in states.AllRules) await states.Indexes.RegisterAsync(rules, token);
@@ -101,14 +99,14 @@ internal sealed partial class StateWorker(
         }
     }
 
-    private async Task ExpireAsync(int turn, CancellationToken token)
+    private async Task ExpireAsync(CancellationToken token)
     {
         var expiry = new StateExpiry(Rows, states.TryMirrorAsync);
         if (Rows.Layout.Known == LayoutStage.Moved && await expiry.MayHaveDueAsync(DateTimeOffset.UtcNow, token))
             await AloneAsync("expiry", () => expiry.SweepAsync(DateTimeOffset.UtcNow, token), token);
     }
 
-    private async Task GiveDeadlinesAsync(int turn, CancellationToken token)
+    private async Task GiveDeadlinesAsync(CancellationToken token)
     {
         foreach (StateRules rules in states.AllRules.Where(rules => rules.MayExpire))
         {
@@ -145,6 +143,11 @@ internal sealed partial class StateWorker(
 
     [LoggerMessage(431, LogLevel.Information, "Moved {Count} grain states from the keys of version 0.2.0.")]
     private static partial void LogMoved(ILogger logger, long count);
+
+    [LoggerMessage(503, LogLevel.Warning, "The store has rows below '{Prefix}', where version 0.2.0 keeps grain states. "
+        + "They were written after the states had moved to their new keys, so they are ignored. 'scan --prefix' shows "
+        + "them, and 'del --prefix' removes them.")]
+    private static partial void LogStrays(ILogger logger, string prefix);
 
     [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
     private static partial void LogBuilt(ILogger logger, string index, long count);

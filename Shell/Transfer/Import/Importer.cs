@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Text;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -12,6 +14,8 @@ internal sealed class Importer(
     IKeyValueStore store, string path, ImportFormat? format, TextEncoding? encoding, TextWriter log)
 {
     private const int ReportEveryRows = 256;
+
+    private readonly ImportedStates _states = new(store);
 
     /// <returns>How many rows were written: all rows of the file.</returns>
     /// <exception cref="ShellException">A line is invalid, in which case nothing was written, or a write failed. The
@@ -37,7 +41,24 @@ internal sealed class Importer(
             if (found == ImportFormat.Csv && CsvHeader.Find(source.Head.Span) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
                     + "above it is skipped.");
-            return await WriteAsync(source, found, rows, progress, cancellationToken);
+            long written = await WriteAsync(source, found, rows, progress, cancellationToken);
+            if (_states.HasOldRows) await MoveStatesAsync(source, found, rows, cancellationToken);
+            return written;
+        }
+    }
+
+    private async Task MoveStatesAsync(ImportSource source, ImportFormat found, long rows, CancellationToken token)
+    {
+        long leftOut = await _states.MoveAsync(ReadAgainAsync(token), token);
+        if (leftOut > 0)
+            await log.WriteLineAsync($"Note: the store already has {leftOut} of the grain states in '{path}', and keeps "
+                + $"its own. The file's rows for them stay below {StateKind.OldRoot}, where they are ignored.");
+
+        async IAsyncEnumerable<KeyValueEntry> ReadAgainAsync([EnumeratorCancellation] CancellationToken reading)
+        {
+            using IRowReader reader = ImportFormats.Open(found, source);
+            for (long count = 0; count < rows && await reader.ReadAsync(reading) is { } row; count++)
+                if (row.Family == ColumnFamily.Default) yield return new KeyValueEntry(row.Key, row.Value);
         }
     }
 
@@ -53,6 +74,7 @@ internal sealed class Importer(
             while (await reader.ReadAsync(cancellationToken) is { } row)
             {
                 limits?.Check(row.Key, row.Value);
+                _states.Note(row.Key.Span, row.Value.Span);
                 if (rows == 0 && found == ImportFormat.Tsv) await NoteSpreadsheetAsync(row);
                 if (++rows % ReportEveryRows == 0) progress.Report(source.PartRead, $"{rows} rows checked");
             }
