@@ -3,14 +3,13 @@ namespace Orleans.Raft.Architecture.Tests;
 /// <summary>Checks the order of folders. A file may use only its own folder and lower ones.</summary>
 public sealed class FloorTests
 {
-    /// <summary>The store's folders, the lowest first. Each line is one floor.</summary>
+    /// <summary>The store's floors and their folders, the lowest first.</summary>
     private static readonly string[] Store =
     [
-        "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State", // The state machine and its types.
-        "Engine", "Checkpoints",                                                 // Where a state is stored.
-        "Requests", "Transport", "Liveness", "Replication",                      // One replica.
-        "Space", "Formation", "Placement", "Control", "Recovery", "Nodes",       // The cluster.
-        "Routing", "Client", "Maintenance",                                      // Called by applications.
+        .. Floor("StateMachine", "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State"),
+        .. Floor("Replica", "Engine", "Checkpoints", "Requests", "Transport", "Liveness", "Replication"),
+        .. Floor("Cluster", "Space", "Formation", "Placement", "Control", "Recovery", "Nodes"),
+        .. Floor("Client", "Routing", "Calls", "Maintenance"),
     ];
 
     public static TheoryData<string> Projects => [.. Repository.ProjectFolders(), .. Repository.TestProjectFolders()];
@@ -38,6 +37,9 @@ public sealed class FloorTests
         }
         Assert.True(found.Count == 0, string.Join(Environment.NewLine, found));
     }
+
+    private static IEnumerable<string> Floor(string floor, params string[] folders) =>
+        folders.Select(folder => Path.Combine(floor, folder));
 
     /// <summary>Pairs of folders with the fewest uses come first, because those uses are the ones to remove.</summary>
     private static IEnumerable<string> UsesInCycles(FolderUses uses) =>

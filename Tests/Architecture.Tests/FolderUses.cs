@@ -18,6 +18,10 @@ internal sealed class FolderUses
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
 
+    /// <summary>Its subfolders sort the parts of one replica by subject. All parts use the replica, and it uses them.
+    /// </summary>
+    private static readonly string OneReplica = Path.Combine("Replica", "Replication");
+
     private static readonly ConcurrentDictionary<string, FolderUses> Known = [];
 
     private readonly Dictionary<(string User, string Used), SortedSet<string>> _uses = [];
@@ -103,6 +107,6 @@ internal sealed class FolderUses
 
     private static string FolderOf(string project, string file) =>
         Path.GetDirectoryName(Path.GetRelativePath(Repository.PathOf(project), file)) is { Length: > 0 } folder
-            ? folder
+            ? folder.StartsWith(OneReplica, StringComparison.Ordinal) ? OneReplica : folder
             : Path.GetFileName(project);
 }
