@@ -19,10 +19,10 @@ public static class OrleansRaftServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddCheckedOptions(Options.Options.DefaultName, configure, options => options.Validate());
-        services.AddHostedService<ChunkSweeper>();
+        services.AddJob<ChunkSweeper>();
         services.AddSingleton<IBufferDistributedCache>(provider => new RaftDistributedCache(provider.GetStore(),
             provider.GetRequiredService<IOptions<OrleansRaftCacheOptions>>().Value,
-            provider.GetService<TimeProvider>() ?? TimeProvider.System));
+            provider.GetService<TimeProvider>() ?? ProviderRuntime.System.Time));
         return services.AddSingleton<IDistributedCache>(
             provider => provider.GetRequiredService<IBufferDistributedCache>());
     }

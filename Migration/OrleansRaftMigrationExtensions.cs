@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Providers;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
 using Orleans.Storage;
@@ -35,8 +35,7 @@ public static class OrleansRaftMigrationExtensions
             throw new InvalidOperationException($"The grain storage '{name}' has a move already. Keep one of the two.");
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
-        services.AddSingleton<IHostedService>(
-            provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
+        services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
         WrapStorage(services, name);
         if (name != Default) return builder;
         WrapReminders(services);

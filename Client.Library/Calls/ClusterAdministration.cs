@@ -46,7 +46,11 @@ internal sealed class ClusterAdministration(
             ClusterViewMessage view = await call;
             wasAnswered = true;
             if (view.Formation is not { } formation) continue;
-            status = ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]);
+            status = ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
+            {
+                Jobs = [.. (view.Jobs ?? []).Select(job =>
+                    new JobStatus(job.Name, job.Silo, job.LastSuccess, job.LastError, job.LastErrorAt, job.IsFailing))],
+            };
             // A gateway of 0.1.0 drops the nodes' versions and health, which matter most during an upgrade.
             bool lacksHealth = view.Silos.Any(silo => silo.Node is { Version: null });
             if (!lacksHealth || asked >= view.Silos.Length + SpareTries) break;

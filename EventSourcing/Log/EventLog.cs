@@ -45,12 +45,10 @@ internal sealed class EventLog(IKeyValueStore store, string prefix)
                 && (done == first || bytes + events[done].Length < MostEventBytes); done++)
                 bytes += events[done].Length + prefix.Length + 32;
             LogHead head = Head;
-            if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done },
-                transaction =>
-                {
-                    for (int i = first; i < done; i++)
-                        transaction.Put(EventKey(head.Generation, head.Count + i), events[i]);
-                })) continue;
+            var rows = new WritePlan();
+            for (int i = first; i < done; i++) rows.Put(EventKey(head.Generation, head.Count + i), events[i], Reason.Event);
+            if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done }, rows))
+                continue;
             await RefreshAsync();
             return Head.Writes.Contains(_write);
         }
@@ -96,7 +94,7 @@ internal sealed class EventLog(IKeyValueStore store, string prefix)
             writer.WriteRun(state.Span);
         });
         RecordWrite write = await _records.WriteAsync(key, record, await _records.VersionOfAsync(key, default), default,
-            also: transaction => transaction.RequireVersion(_headKey, version.Number));
+            also: new WritePlan().RequireVersion(_headKey, version.Number, Reason.Log));
         if (write.Applied && head.Count - keptEvents is > 0 and int end)
             await store.DeleteRangeAsync(new KeyRange(EventKey(0, 0), EventKey(head.Generation, end)));
     }
@@ -125,7 +123,7 @@ internal sealed class EventLog(IKeyValueStore store, string prefix)
 
     private byte[] SnapshotKey(int generation) => ProviderKeys.Encode($"{prefix}snapshot/{generation:x8}");
 
-    private async Task<bool> WriteHeadAsync(LogHead head, Action<StoreTransaction>? also)
+    private async Task<bool> WriteHeadAsync(LogHead head, WritePlan? also)
     {
         RecordWrite write = await _records.WriteAsync(_headKey, head.Encode(), _version, default, also: also);
         if (write.Applied) (Head, _version) = (head, write.Version);

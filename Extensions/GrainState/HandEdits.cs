@@ -28,7 +28,7 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
             {
                 // The empty row keeps the state from coming back from another provider while it moves in.
                 KeepsRow = true,
-                Require = change => change.RequireAbsent(address.Kind.Move.Mirrors),
+                Also = new WritePlan().RequireAbsent(address.Kind.Move.Mirrors, Reason.Move),
             }, token);
             return write.Refusal is null ? write : throw Refuse("is moving out");
         }

@@ -44,7 +44,7 @@ internal sealed class ImportedStates(IKeyValueStore store)
                 if (await layout.ReadAsync(token) == LayoutStage.Old) continue;
                 changed.Add(service);
                 if (await layout.MoveAsync([.. group], token) == group.Count()) continue;
-                leftOut += (await Task.WhenAll(group.Select(row => store.GetAsync(row.Key, default, token))))
+                leftOut += (await Together.AllAsync(group.Select(row => store.GetAsync(row.Key, default, token))))
                     .Count(value => value is not null);
             }
         }

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>Reads and changes one service's <see cref="IndexCatalog"/>, and remembers the latest that it has seen.
 /// </summary>
-internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
+internal sealed class IndexCatalogRow(IKeyValueStore store, string service, ProviderRuntime? runtime = null)
 {
     private const int GuardsPerWrite = 512;
 
@@ -67,7 +67,7 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service)
             Task shared;
             lock (_lock)
             {
-                if (_upkeep.IsCompleted) _upkeep = Task.Run(() => DoUpkeepAsync(default), CancellationToken.None);
+                if (_upkeep.IsCompleted) _upkeep = (runtime ?? ProviderRuntime.System).Start(() => DoUpkeepAsync(default));
                 shared = _upkeep;
             }
             try

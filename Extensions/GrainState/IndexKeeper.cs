@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -12,6 +11,7 @@ internal sealed class IndexKeeper(
     StateRows rows, StoredIndex index, Func<StateAddress, ReadOnlyMemory<byte>, byte[][]> valuesOf)
 {
     private const int PageStates = 500;
+    private const int AtOnce = 128;
     private const int MostProblems = 20;
 
     private IKeyValueStore Store => rows.Store;
@@ -74,13 +74,13 @@ internal sealed class IndexKeeper(
     private static async Task<string[]> ForEachAsync<T>(
         T[] items, Func<T, Task<string?>> visit, CancellationToken token)
     {
-        ConcurrentBag<string> problems = [];
-        await Parallel.ForEachAsync(
-            items, new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = token },
-            async (item, _) =>
-            {
-                if (await visit(item) is { } problem) problems.Add(problem.Length > 1000 ? problem[..1000] : problem);
-            });
+        List<string> problems = [];
+        foreach (T[] some in items.Chunk(AtOnce))
+        {
+            token.ThrowIfCancellationRequested();
+            problems.AddRange((await Together.AllAsync(some.Select(visit))).OfType<string>()
+                .Select(problem => problem.Length > 1000 ? problem[..1000] : problem));
+        }
         return [.. problems.Order(StringComparer.Ordinal)];
     }
 
@@ -89,25 +89,21 @@ internal sealed class IndexKeeper(
             .SelectMany(kind => new StateBrowser(Store).ScanAsync(kind, keysOnly: true, after, token))
             .Select(found => found.Address).Take(PageStates).ToArrayAsync(token);
 
-    /// <summary>
-    /// Plans the entries that a state should have, in a transaction that requires it to be unchanged.
-    /// </summary>
-    private async Task<(StoreTransaction Same, TiesChange Ties, string? Problem)> PlanAsync(
+    /// <summary>Plans the entries that a state should have at the version that is returned.</summary>
+    private async Task<(long Version, TiesChange Ties, string? Problem)> PlanAsync(
         StateAddress state, CancellationToken token)
     {
         TiesChange ties = await TiesChange.BeginAsync(Store, state, token);
-        StoreTransaction same = Store.Transaction();
         try
         {
             StoredRecord? record = await rows.ReadAsync(state, token);
-            same.RequireVersion(state.RowKey, record?.Version.Number ?? 0);
             ties.SetEntries(index,
                 (record?.Value is { } value ? valuesOf(state, value) : []).Select(one => index.EntryOf(one, state)));
-            return (same, ties, null);
+            return (record?.Version.Number ?? 0, ties, null);
         }
         catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
         {
-            return (same, ties, $"The state {state} cannot be indexed: {failure.Message}");
+            return (0, ties, $"The state {state} cannot be indexed: {failure.Message}");
         }
     }
 
@@ -116,19 +112,20 @@ internal sealed class IndexKeeper(
     {
         for (IndexCatalog catalog = rows.Catalog.Known; catalog.Find(index.Id) is not null;)
         {
-            (StoreTransaction update, TiesChange ties, string? problem) = await PlanAsync(state, token);
+            (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
             if (problem is not null) return problem;
             // The guard keeps entries from appearing after the index has been dropped.
-            update.RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!);
-            if (!index.Shape.IsUnique) update.Delete(index.MarkKey(state));
-            if ((await ties.AddTo(update).CommitAsync(token)).Conflict is not { } conflict) break;
-            if (conflict.Key.Span.SequenceEqual(state.GuardKey))
+            WritePlan update = new WritePlan().RequireVersion(state.RowKey, version, Reason.Record)
+                .RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!, Reason.Guard);
+            if (!index.Shape.IsUnique) update.Delete(index.MarkKey(state), Reason.IndexEntry);
+            if (await ties.AddTo(update).CommitAsync(Store, token) is not { } conflict) break;
+            if (conflict.Reason == Reason.Guard)
             {
                 IndexCatalog newer = await rows.Catalog.KeepUpAsync(token);
                 if (ReferenceEquals(newer, catalog) && !catalog.NeedsUpkeep) throw RowFormat.Unreadable(state.GuardKey);
                 catalog = newer;
             }
-            else if (ties.FindClaim(conflict) is not null
+            else if (conflict.Reason == Reason.UniqueValue
                 && await Store.GetAsync(conflict.Key, default, token) is { } owner)
             {
                 return $"The state {state} has the same value as {StateAddress.Parse(owner.Span)}.";
@@ -142,9 +139,10 @@ internal sealed class IndexKeeper(
         byte[] start = index.Entries(rows.Service);
         while (true)
         {
-            (StoreTransaction same, TiesChange ties, string? problem) = await PlanAsync(state, token);
+            (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
             if (problem is not null) return problem;
-            same.RequireAbsent(index.MarkKey(state));
+            StoreTransaction same =
+                Store.Transaction().RequireVersion(state.RowKey, version).RequireAbsent(index.MarkKey(state));
             VersionedValue? tied = await same.ReadAsync(state.TiesKey, cancellationToken: token);
             bool isRight = (tied is null ? StateTies.None : StateTies.Decode(state.TiesKey, tied.Value)).Entries
                 .Count(entry => entry.Index == index.Id) == ties.Ties.Entries.Count(entry => entry.Index == index.Id);

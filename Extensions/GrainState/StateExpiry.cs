@@ -31,11 +31,11 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
             if (await rows.ReadAsync(found.Address, token) is not { Value: { } value } state) return;
             long stamp = RecordHead.StampOf(state.Head.Value.Span);
             if (ties.Ties.Deadline?.Stamp == stamp || timeToLive(value) is not { } left) return;
-            DateTimeOffset at = StateDeadline.After(left);
+            DateTimeOffset at = StateDeadline.After(rows.Runtime.Now, left);
             ties.SetDeadline(new StateDeadline(at, at, stamp, keepsRows));
             // If a write comes between, that one decides.
-            await ties.AddTo(rows.Store.Transaction().RequireVersion(found.Address.RowKey, state.Version.Number))
-                .CommitAsync(token);
+            await ties.AddTo(new WritePlan().RequireVersion(found.Address.RowKey, state.Version.Number, Reason.Record))
+                .CommitAsync(rows.Store, token);
         }, token);
 
     /// <returns>The first failure of one state, which must not keep the others alive.</returns>
@@ -43,8 +43,7 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
         IAsyncEnumerable<T> items, Func<T, Task> visit, CancellationToken token)
     {
         Exception? first = null;
-        await Parallel.ForEachAsync(items,
-            new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = token }, async (item, _) =>
+        await Together.ForEachAsync(items, AtOnce, async item =>
             {
                 try
                 {
@@ -54,7 +53,7 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
                 {
                     first ??= failure;
                 }
-            });
+            }, token);
         return first;
     }
 
@@ -83,10 +82,9 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
             await rows.ChangeAsync(address, new RecordVersion(head!.Version, hasChunks), new StateChange(null, Expiring)
             {
                 KeepsRow = deadline.KeepsRow || mirrors,
-                Require = change =>
-                    _ = mirrors
-                        ? change.Put(queued.Key, queued.Value)
-                        : change.RequireAbsent(address.Kind.Move.Mirrors),
+                Also = mirrors
+                    ? new WritePlan().Put(queued.Key, queued.Value, Reason.Move)
+                    : new WritePlan().RequireAbsent(address.Kind.Move.Mirrors, Reason.Move),
             }, token);
             return;
         }
@@ -94,7 +92,7 @@ internal sealed class StateExpiry(StateRows rows, Func<StateAddress, Cancellatio
         bool isListed = ties.Ties.Deadline is { } old
             && queued.Key.Span.SequenceEqual(StateDeadline.QueueKey(address, old.QueuedAt));
         if (isListed) ties.SetDeadline(deadline is null ? null : deadline with { QueuedAt = deadline.At });
-        StoreTransaction change = ties.AddTo(rows.Store.Transaction().UseReserve());
-        await (isListed ? change : change.Delete(queued.Key)).CommitAsync(token);
+        WritePlan change = ties.AddTo(new WritePlan { UsesReserve = true });
+        await (isListed ? change : change.Delete(queued.Key, Reason.Deadline)).CommitAsync(rows.Store, token);
     }
 }

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Extensions;
 /// keeps the pool busy. All alarms of a process therefore share one thread that does nothing else.
 /// </summary>
 /// <param name="ring">Must not block or throw.</param>
+#pragma warning disable RS0030 // The alarm must ring even if no scheduler has a free thread.
 internal sealed class LeaseAlarm(Action ring)
 {
     // Also the monitor that guards the static fields and the place of every alarm.
@@ -67,3 +68,4 @@ internal sealed class LeaseAlarm(Action ring)
         due();
     }
 }
+#pragma warning restore RS0030

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
@@ -6,7 +5,11 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>The store and the settings that all locks of one provider share.</summary>
-internal sealed record LockContext(IKeyValueStore Store, TimeSpan LeaseTime, ILogger Logger);
+internal sealed record LockContext(IKeyValueStore Store, TimeSpan LeaseTime, ILogger Logger)
+{
+    /// <summary>A lock's alarm needs a real thread, so locks always use the system's runtime.</summary>
+    public static ProviderRuntime Runtime => ProviderRuntime.System;
+}
 
 /// <summary>
 /// One caller's claim to a lock. The caller holds the lock as long as the lock's row contains this claim's unique
@@ -20,7 +23,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
     // A holder relies on only this share of its lease, because its clock may be slower than the store's.
     private const double TrustedShare = 0.9;
 
-    private readonly byte[] _value = Encoding.UTF8.GetBytes($"{Guid.NewGuid():N} {holder}");
+    private readonly byte[] _value = Encoding.UTF8.GetBytes($"{LockContext.Runtime.NewId():N} {holder}");
     private long _leaseStart;
     private bool _mayHold;
 
@@ -29,7 +32,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
     /// <summary>
     /// How much longer the lock is guaranteed to be held. The lease is measured from just before it was requested.
     /// </summary>
-    public TimeSpan TimeLeft => (LeaseTime * TrustedShare) - Stopwatch.GetElapsedTime(_leaseStart);
+    public TimeSpan TimeLeft => (LeaseTime * TrustedShare) - LockContext.Runtime.Time.GetElapsedTime(_leaseStart);
 
     public static string HolderOf(VersionedValue row) => row.Text.Split(' ', 2)[^1];
 
@@ -76,7 +79,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
 
     private async Task<long?> LeaseAsync(StoreTransaction condition, CancellationToken token)
     {
-        long start = Stopwatch.GetTimestamp();
+        long start = LockContext.Runtime.Time.GetTimestamp();
         try
         {
             TransactionResult result = await condition.Put(key, _value, LeaseTime).UseReserve().CommitAsync(token);

@@ -29,7 +29,7 @@ internal sealed class LockKeeper
         _alarm = new LeaseAlarm(() => Lose(NotRenewed));
         _alarm.Set(claim.TimeLeft);
         // On the thread pool, so that a busy grain does not delay its own renewals.
-        _renewing = Task.Run(KeepAsync);
+        _renewing = LockContext.Runtime.Start(KeepAsync);
     }
 
     public CancellationToken Lost => _lost.Token;
@@ -51,6 +51,7 @@ internal sealed class LockKeeper
         if (Interlocked.Exchange(ref _hasEnded, 1) == 1) return;
         // The token's callbacks, which also cancel linked tokens, must not wait for the pool. They get a thread of
         // their own, so that a slow callback does not delay the alarms of other locks.
+#pragma warning disable RS0030
         new Thread(() =>
         {
             _ = _stop.CancelAsync();
@@ -58,9 +59,10 @@ internal sealed class LockKeeper
             _claim.ReportLoss(reason);
             if (release) ReleaseAsync().ContinueWith(
                 released => _claim.ReportNotReleased(released.Exception!.GetBaseException()),
-                CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+                CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, LockContext.Runtime.Scheduler);
         })
         { IsBackground = true, Name = "Orleans.Raft lost lock" }.UnsafeStart();
+#pragma warning restore RS0030
     }
 
     private void TellHolder()
@@ -103,7 +105,7 @@ internal sealed class LockKeeper
     {
         for (var pause = TimeSpan.FromTicks(Math.Max(0, _claim.TimeLeft.Ticks / 3)); ; pause = LockClaim.RetryPause)
         {
-            await Task.Delay(pause, _stop.Token);
+            await LockContext.Runtime.DelayAsync(pause, _stop.Token);
             try
             {
                 return await _claim.RenewAsync(_stop.Token).WaitAsync(_stop.Token) is not null;

@@ -63,7 +63,7 @@ public sealed class RaftLock : IDistributedLock
     internal async Task<RaftLockHandle?> TryAcquireAsAsync(string holder, TimeSpan timeout, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
-        using var timer = new CancellationTokenSource(timeout);
+        using var timer = new CancellationTokenSource(timeout, LockContext.Runtime.Time);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(token, timer.Token);
         var claim = new LockClaim(_context, _key, holder);
         RaftLockHandle? handle = null;
@@ -109,7 +109,7 @@ public sealed class RaftLock : IDistributedLock
             }
             catch (KeyValueException failure) when (LockClaim.IsOutage(failure) && !waiting.IsCancellationRequested)
             {
-                await Task.Delay(LockClaim.RetryPause, CancellationToken.None);
+                await LockContext.Runtime.DelayAsync(LockClaim.RetryPause, CancellationToken.None);
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 /// record whose next write deletes it. An upload writes its marker and lease rows first. Every later step requires the
 /// lease to exist, so a delayed write cannot succeed after the sweep has removed the chunks.
 /// </remarks>
-internal sealed class ChunkStore(IKeyValueStore store)
+internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime = null)
 {
     // Small enough that a chunk does not hold up the other writes of its group for long.
     private const int MaxChunkBytes = 512 << 10;
@@ -19,35 +19,34 @@ internal sealed class ChunkStore(IKeyValueStore store)
     private static readonly TimeSpan LeaseTime = TimeSpan.FromMinutes(1);
     private static readonly ReadOnlyMemory<byte> Leased = "1"u8.ToArray();
 
+    private readonly ProviderRuntime _runtime = runtime ?? ProviderRuntime.System;
+
     /// <summary>
     /// Divides a value into chunks. Refuses a value that needs more chunks than one transaction can delete.
     /// </summary>
-    public static ChunkSet Plan(int valueBytes, StoreLimits limits)
+    public ChunkSet Divide(int valueBytes, StoreLimits limits)
     {
         int chunkBytes = Math.Min(limits.MaxValueBytes, MaxChunkBytes);
         long room = limits.MaxBatchBytes - limits.MaxValueBytes - limits.MaxKeyBytes;
         long mostBytes = room / DeletionBytes * chunkBytes;
         return valueBytes <= mostBytes
-            ? new ChunkSet(Guid.NewGuid(), valueBytes, chunkBytes)
+            ? new ChunkSet(_runtime.NewId(), valueBytes, chunkBytes)
             : throw new KeyValueArgumentException("ValueTooLarge",
                 $"The value has {valueBytes} bytes; the limits of this store allow at most {mostBytes}.");
     }
 
-    /// <summary>Makes a transaction the last step of an upload.</summary>
-    public static StoreTransaction EndLease(StoreTransaction transaction, ChunkSet chunks) =>
-        transaction.RequireValue(chunks.LeaseKey, Leased).Delete(chunks.LeaseKey);
+    /// <summary>Makes a plan the last step of an upload.</summary>
+    public static WritePlan EndLease(WritePlan plan, ChunkSet chunks) =>
+        plan.RequireValue(chunks.LeaseKey, Leased, Reason.Chunks).Delete(chunks.LeaseKey, Reason.Chunks);
 
-    public static StoreTransaction Delete(StoreTransaction transaction, ChunkSet chunks)
+    public static WritePlan Delete(WritePlan plan, ChunkSet chunks)
     {
-        for (int i = 0; i < chunks.Count; i++) transaction.Delete(chunks.KeyOf(i));
-        return transaction;
+        for (int i = 0; i < chunks.Count; i++) plan.Delete(chunks.KeyOf(i), Reason.Chunks);
+        return plan;
     }
 
     public static UnavailableException Interrupted(byte[] owner) => new(
         $"Writing the large value of '{ProviderKeys.Describe(owner)}' took too long; nothing was changed. Try again.");
-
-    public StoreTransaction Begin(bool useReserve) =>
-        useReserve ? store.Transaction().UseReserve() : store.Transaction();
 
     /// <summary>Writes the chunks of a record. Readers do not see them yet.</summary>
     public async Task UploadAsync(
@@ -99,8 +98,8 @@ internal sealed class ChunkStore(IKeyValueStore store)
     {
         try
         {
-            await Delete(store.Transaction(), chunks).Delete(chunks.LeaseKey).Delete(chunks.MarkerKey)
-                .CommitAsync(token);
+            await Delete(new WritePlan(), chunks).Delete(chunks.LeaseKey, Reason.Chunks)
+                .Delete(chunks.MarkerKey, Reason.Chunks).CommitAsync(store, token);
         }
         catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
         {
@@ -129,6 +128,9 @@ internal sealed class ChunkStore(IKeyValueStore store)
         // Thrown last, so that one bad row does not stop the removal of the other chunks.
         if (unreadable is not null) throw unreadable;
     }
+
+    private StoreTransaction Begin(bool useReserve) =>
+        useReserve ? store.Transaction().UseReserve() : store.Transaction();
 
     private async Task DiscardIfUnusedAsync(KeyValueEntry marker, CancellationToken token)
     {

@@ -1,5 +1,3 @@
-using Orleans.Raft.KeyValue;
-
 namespace Orleans.Raft.Extensions;
 
 /// <summary>
@@ -20,9 +18,9 @@ internal interface IOutbox
 
 internal interface IStagedEvents
 {
-    /// <summary>Returns a function that adds the events to the transaction that writes the state.</summary>
+    /// <summary>Plans the writes of the events, which are committed with the state.</summary>
     /// <param name="version">The version that the write expects the state to have.</param>
-    Task<Action<StoreTransaction>> PrepareAsync(byte[] stateKey, long version, CancellationToken token);
+    Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token);
 
     void NoteCommitted();
 }

@@ -6,8 +6,7 @@ namespace Orleans.Raft.Extensions;
 internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet? Chunks)
 {
     /// <summary>
-    /// The header holds the row's kind and a stamp: eight bytes that let a writer recognize its own write. The stamp is
-    /// random unless the writer chooses it.
+    /// The header holds the row's kind and a stamp: eight bytes that let a writer recognize its own write.
     /// </summary>
     public const int HeaderBytes = 9;
 
@@ -15,12 +14,12 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
     private const byte ChunkedKind = 2;
     private const byte ClearedKind = 3;
 
-    public static byte[] Inline(ReadOnlySpan<byte> value, long? stamp = null) => Encode(InlineKind, value, stamp);
+    public static byte[] Inline(ReadOnlySpan<byte> value, long stamp) => Encode(InlineKind, value, stamp);
 
-    public static byte[] Chunked(ChunkSet chunks, long? stamp = null) =>
+    public static byte[] Chunked(ChunkSet chunks, long stamp) =>
         Encode(ChunkedKind, RowFormat.Write(chunks.Write), stamp);
 
-    public static byte[] Cleared(long? stamp = null) => Encode(ClearedKind, [], stamp);
+    public static byte[] Cleared(long stamp) => Encode(ClearedKind, [], stamp);
 
     /// <summary>A copy of a row with another stamp. It has the same size.</summary>
     public static byte[] Restamp(ReadOnlySpan<byte> row, long stamp) => Encode(row[0], row[HeaderBytes..], stamp);
@@ -41,11 +40,11 @@ internal readonly record struct RecordHead(ReadOnlyMemory<byte>? Value, ChunkSet
             _ => throw RowFormat.Unreadable(key),
         };
 
-    private static byte[] Encode(byte kind, ReadOnlySpan<byte> content, long? stamp)
+    private static byte[] Encode(byte kind, ReadOnlySpan<byte> content, long stamp)
     {
         byte[] row = new byte[HeaderBytes + content.Length];
         row[0] = kind;
-        BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1), stamp ?? Random.Shared.NextInt64());
+        BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1), stamp);
         content.CopyTo(row.AsSpan(HeaderBytes));
         return row;
     }

@@ -9,23 +9,31 @@ internal sealed record StoredRecord(ReadOnlyMemory<byte>? Value, RecordVersion V
 
 /// <summary>The result of a conditional write.</summary>
 /// <param name="Version">The new version or, after a conflict, the version number that is currently stored.</param>
-/// <param name="Refusal">The caller's own condition that failed, if one did.</param>
-internal readonly record struct RecordWrite(bool Applied, RecordVersion Version, TransactionConflict? Refusal = null);
+/// <param name="Refusal">The condition that failed, unless that is the version of this record.</param>
+internal readonly record struct RecordWrite(bool Applied, RecordVersion Version, Refusal? Refusal = null);
+
+/// <summary>A change of one record that is ready to be committed. Its chunks are uploaded, but not yet in use.</summary>
+/// <param name="Head">The record's next row; null if the row is deleted.</param>
+/// <param name="Plan">Begins with the record's own condition and write. Others may add to it.</param>
+internal readonly record struct RecordPlan(
+    byte[] Key, byte[]? Head, ChunkSet? Chunks, RecordVersion Expected, WritePlan Plan);
 
 /// <summary>
 /// Keeps records: values of any size that change atomically. A small value takes one row and one write. A large one is
 /// uploaded in chunks, and one transaction then replaces the record's head and deletes the old chunks.
 /// </summary>
-internal sealed class RecordStore(IKeyValueStore store)
+internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime = null)
 {
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly StoreLimits DefaultLimits = new();
 
-    private readonly ChunkStore _chunks = new(store);
+    private readonly ChunkStore _chunks = new(store, runtime);
 
     // The largest value that fits one row, once the store has told its limits. They never change.
     private int _inlineBytes = -1;
+
+    public ProviderRuntime Runtime { get; } = runtime ?? ProviderRuntime.System;
 
     /// <summary>Whether a write without an answer is repeated until its outcome is known.</summary>
     public bool AwaitsOutcomes { get; init; }
@@ -58,16 +66,73 @@ internal sealed class RecordStore(IKeyValueStore store)
             ? new RecordVersion(row.Version, HasChunks: RecordHead.Decode(key, row.Value).Chunks is not null)
             : default;
 
-    /// <summary>Writes a record if it still has the expected version.</summary>
-    /// <param name="stamp">Must differ from that of every other write; null for a random one.</param>
+    /// <summary>Plans to write a record if it still has the expected version.</summary>
+    /// <param name="stamp">Must differ from that of every other write.</param>
     /// <param name="useReserve">Whether a full store must take this write too.</param>
-    /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
-    public Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
-        CancellationToken token, long? stamp = null, bool useReserve = false, Action<StoreTransaction>? also = null) =>
-        value.Length <= _inlineBytes
-            ? ReplaceHeadAsync(key, RecordHead.Inline(value.Span, stamp), chunks: null, expected,
-            useReserve, also, token)
-            : UploadAndWriteAsync(key, value, expected, stamp, useReserve, also, token);
+    public async ValueTask<RecordPlan> PlanWriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
+        long stamp, bool useReserve, CancellationToken token)
+    {
+        ChunkSet? chunks = value.Length <= _inlineBytes ? null : await UploadIfLargeAsync(key, value, useReserve, token);
+        byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
+        return await PlanAsync(key, head, chunks, expected, useReserve, token);
+    }
+
+    /// <summary>Plans to remove a record's value if the record still has the expected version.</summary>
+    /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
+    public ValueTask<RecordPlan> PlanClearAsync(
+        byte[] key, RecordVersion expected, bool delete, long stamp, CancellationToken token) =>
+        PlanAsync(key, delete ? null : RecordHead.Cleared(stamp), chunks: null, expected, useReserve: true, token);
+
+    /// <summary>Plans a write and commits it.</summary>
+    /// <param name="stamp">Null for a random one.</param>
+    /// <param name="also">Further conditions and writes of the same commit.</param>
+    public async Task<RecordWrite> WriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
+        CancellationToken token, long? stamp = null, bool useReserve = false, WritePlan? also = null)
+    {
+        RecordPlan record = await PlanWriteAsync(key, value, expected, stamp ?? Runtime.NextRandom(), useReserve, token);
+        record.Plan.Add(also);
+        return (await CommitAsync([record], token))[0];
+    }
+
+    /// <summary>Plans a clear and commits it.</summary>
+    /// <param name="also">Further conditions and writes of the same commit.</param>
+    public async Task<RecordWrite> ClearAsync(
+        byte[] key, RecordVersion expected, bool delete, CancellationToken token, WritePlan? also = null)
+    {
+        RecordPlan record = await PlanClearAsync(key, expected, delete, Runtime.NextRandom(), token);
+        record.Plan.Add(also);
+        return (await CommitAsync([record], token))[0];
+    }
+
+    /// <summary>Applies all plans or none, and returns a result for each.</summary>
+    /// <exception cref="OutcomeUnknownException">No answer came, and the rows do not show the outcome.</exception>
+    public async Task<RecordWrite[]> CommitAsync(RecordPlan[] records, CancellationToken token)
+    {
+        WritePlan[] plans = Array.ConvertAll(records, record => record.Plan);
+        for (bool isRepeat = false; ; isRepeat = true)
+        {
+            IReadOnlyList<long> versions;
+            Refusal? refusal;
+            try
+            {
+                (versions, refusal) = await WritePlan.CommitAsync(store, plans, token);
+                // The conditions let only one attempt through, and the rows show whether an earlier one was it.
+                if (refusal is not null && isRepeat && await FindOwnWritesAsync(records, token) is { } own) return own;
+            }
+            catch (KeyValueException failure) when (AwaitsOutcomes
+                && (failure is OutcomeUnknownException || (isRepeat && failure is UnavailableException)))
+            {
+                if (isRepeat) await Runtime.DelayAsync(RetryPause, token);
+                continue;
+            }
+            catch (OutcomeUnknownException)
+            {
+                if (await TryFindOwnWritesAsync(records, token) is not { } own) throw;
+                return own;
+            }
+            return refusal is null ? Applied(records, versions) : await RefuseAsync(records, refusal, token);
+        }
+    }
 
     /// <summary>
     /// Gives a record a new version and keeps its value, so that no write that expects an earlier version can succeed.
@@ -78,23 +143,17 @@ internal sealed class RecordStore(IKeyValueStore store)
     /// write, and go on with the new version.</param>
     /// <returns>The record with its new version; null if it has changed since it was read.</returns>
     public async Task<StoredRecord?> FenceAsync(
-        byte[] key, StoredRecord? read, long stamp, CancellationToken token, Action<StoreTransaction>? also = null)
+        byte[] key, StoredRecord? read, long stamp, CancellationToken token, WritePlan? also = null)
     {
         byte[] head = read is null ? RecordHead.Cleared(stamp) : RecordHead.Restamp(read.Head.Value.Span, stamp);
         RecordVersion old = read?.Version ?? default;
-        StoreTransaction fence = store.Transaction().RequireVersion(key, old.Number).Put(key, head).UseReserve();
-        also?.Invoke(fence);
-        if (await CommitAsync(fence, key, head, token) is not { Committed: true, Versions: [long version] })
-            return null;
-        return new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null));
+        WritePlan fence = new WritePlan { UsesReserve = true }
+            .RequireVersion(key, old.Number, Reason.Record).Put(key, head, Reason.Record).Add(also);
+        return await CommitAsync([new(key, head, Chunks: null, old, fence)], token)
+            is [{ Applied: true, Version.Number: var version }]
+            ? new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null))
+            : null;
     }
-
-    /// <summary>Removes a record's value if the record still has the expected version.</summary>
-    /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
-    /// <param name="also">Adds conditions and writes to the transaction that changes the record.</param>
-    public Task<RecordWrite> ClearAsync(byte[] key, RecordVersion expected, bool delete, CancellationToken token,
-        Action<StoreTransaction>? also = null, long? stamp = null) => ReplaceHeadAsync(
-        key, delete ? null : RecordHead.Cleared(stamp), chunks: null, expected, useReserve: true, also, token);
 
     /// <summary>
     /// Writes a record regardless of its version. The marker row of its chunks is kept, so the sweep removes the chunks
@@ -104,24 +163,17 @@ internal sealed class RecordStore(IKeyValueStore store)
     public async Task OverwriteAsync(
         byte[] key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive, CancellationToken token)
     {
+        long stamp = Runtime.NextRandom();
         if (await UploadIfLargeAsync(key, value, useReserve: false, token) is not { } chunks)
         {
-            await store.Transaction().Put(key, RecordHead.Inline(value.Span), timeToLive).CommitAsync(token);
+            await store.Transaction().Put(key, RecordHead.Inline(value.Span, stamp), timeToLive).CommitAsync(token);
             return;
         }
-        ChunkSet? replaced = await _chunks.FindAsync(key, token);
-        StoreTransaction transaction = store.Transaction().Put(key, RecordHead.Chunked(chunks), timeToLive);
-        if (replaced is not null) ChunkStore.Delete(transaction, replaced).Delete(replaced.MarkerKey);
-        TransactionResult result = await ChunkStore.EndLease(transaction, chunks).CommitAsync(token);
-        if (!result.Committed) throw ChunkStore.Interrupted(key);
-    }
-
-    private async Task<RecordWrite> UploadAndWriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
-        long? stamp, bool useReserve, Action<StoreTransaction>? also, CancellationToken token)
-    {
-        ChunkSet? chunks = await UploadIfLargeAsync(key, value, useReserve, token);
-        byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
-        return await ReplaceHeadAsync(key, head, chunks, expected, useReserve, also, token);
+        WritePlan plan = new WritePlan().Put(key, RecordHead.Chunked(chunks, stamp), Reason.Record, timeToLive);
+        if (await _chunks.FindAsync(key, token) is { } replaced)
+            ChunkStore.Delete(plan, replaced).Delete(replaced.MarkerKey, Reason.Chunks);
+        if (await ChunkStore.EndLease(plan, chunks).CommitAsync(store, token) is not null)
+            throw ChunkStore.Interrupted(key);
     }
 
     private async ValueTask<ChunkSet?> UploadIfLargeAsync(
@@ -129,88 +181,64 @@ internal sealed class RecordStore(IKeyValueStore store)
     {
         StoreLimits limits = await store.GetLimitsAsync(token) ?? DefaultLimits;
         if (value.Length <= (_inlineBytes = limits.MaxValueBytes - RecordHead.HeaderBytes)) return null;
-        ChunkSet chunks = ChunkStore.Plan(value.Length, limits);
-        limits.Check(key, RecordHead.Chunked(chunks));
+        ChunkSet chunks = _chunks.Divide(value.Length, limits);
+        limits.Check(key, RecordHead.Chunked(chunks, stamp: 0));
         await _chunks.UploadAsync(key, chunks, value, useReserve, token);
         return chunks;
     }
 
-    private async Task<RecordWrite> ReplaceHeadAsync(byte[] key, byte[]? head, ChunkSet? chunks,
-        RecordVersion expected, bool useReserve, Action<StoreTransaction>? also, CancellationToken token)
+    private async ValueTask<RecordPlan> PlanAsync(
+        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, bool useReserve, CancellationToken token)
     {
-        StoreTransaction transaction = _chunks.Begin(useReserve).RequireVersion(key, expected.Number);
-        if (head is null) transaction.Delete(key);
-        else transaction.Put(key, head);
-        also?.Invoke(transaction);
-        int conditions = transaction.Conditions.Count;
-        // FindAsync may return the chunks of a newer version. They are not deleted, because the transaction's version
-        // check fails in that case.
-        if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(transaction, old);
-        if (chunks is not null) ChunkStore.EndLease(transaction, chunks).Delete(chunks.MarkerKey);
-
-        TransactionResult result = await CommitAsync(transaction, key, head, token);
-        if (result.Conflict is not { } conflict)
-            return new RecordWrite(Applied: true, head is null ? default : new(result.Versions[0], chunks is not null));
-        if (chunks is not null) await _chunks.DiscardAsync(chunks, token);
-        if (conflict.Condition == 0) return new RecordWrite(Applied: false, new(conflict.Version, HasChunks: false));
-        return conflict.Condition < conditions
-            ? new RecordWrite(Applied: false, expected, conflict)
-            : throw ChunkStore.Interrupted(key);
+        WritePlan plan = new WritePlan { UsesReserve = useReserve }.RequireVersion(key, expected.Number, Reason.Record);
+        if (head is null) plan.Delete(key, Reason.Record);
+        else plan.Put(key, head, Reason.Record);
+        // FindAsync may return the chunks of a newer version. They are not deleted, because the plan's version check
+        // fails in that case.
+        if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(plan, old);
+        if (chunks is not null) ChunkStore.EndLease(plan, chunks).Delete(chunks.MarkerKey, Reason.Chunks);
+        return new RecordPlan(key, head, chunks, expected, plan);
     }
 
-    /// <summary>Commits a transaction whose first write sets or deletes a record's head.</summary>
-    private async Task<TransactionResult> CommitAsync(
-        StoreTransaction transaction, byte[] key, byte[]? head, CancellationToken token)
+    private static RecordWrite[] Applied(RecordPlan[] records, IReadOnlyList<long> versions)
+    {
+        var results = new RecordWrite[records.Length];
+        for (int i = 0, first = 0; i < records.Length; first += records[i++].Plan.Writes.Count)
+            results[i] = Applied(records[i], versions[first]);
+        return results;
+    }
+
+    private static RecordWrite Applied(in RecordPlan record, long version) =>
+        new(Applied: true, record.Head is null ? default : new(version, record.Chunks is not null));
+
+    private async Task<RecordWrite[]> RefuseAsync(RecordPlan[] records, Refusal refusal, CancellationToken token)
+    {
+        foreach (RecordPlan record in records)
+            if (record.Chunks is { } chunks) await _chunks.DiscardAsync(chunks, token);
+        if (refusal.Reason == Reason.Chunks) throw ChunkStore.Interrupted(records[refusal.Plan].Key);
+        return [.. records.Select((record, place) => place == refusal.Plan && refusal.Reason == Reason.Record
+            ? new RecordWrite(Applied: false, new(refusal.Version, HasChunks: false))
+            : new RecordWrite(Applied: false, record.Expected, refusal))];
+    }
+
+    /// <summary>The results of a commit that got no answer; null unless every row is as that commit leaves it.</summary>
+    private async Task<RecordWrite[]?> FindOwnWritesAsync(RecordPlan[] records, CancellationToken token)
+    {
+        var results = new RecordWrite[records.Length];
+        for (int i = 0; i < records.Length; i++)
+        {
+            VersionedValue? row = await store.ReadAsync(records[i].Key, default, token);
+            if (records[i].Head is { } head ? row?.Value.Span.SequenceEqual(head) != true : row is not null) return null;
+            results[i] = Applied(records[i], row?.Version ?? 0);
+        }
+        return results;
+    }
+
+    private async Task<RecordWrite[]?> TryFindOwnWritesAsync(RecordPlan[] records, CancellationToken token)
     {
         try
         {
-            return await transaction.CommitAsync(token);
-        }
-        catch (OutcomeUnknownException) when (AwaitsOutcomes)
-        {
-            return await AwaitOutcomeAsync(transaction, key, head, token);
-        }
-        catch (OutcomeUnknownException)
-        {
-            if (await FindOwnWriteAsync(key, head, token) is not { } version) throw;
-            return new TransactionResult(Conflict: null, [version]);
-        }
-    }
-
-    /// <summary>The transaction's condition lets only one attempt through, and the row shows whether one was.</summary>
-    private async Task<TransactionResult> AwaitOutcomeAsync(
-        StoreTransaction transaction, byte[] key, byte[]? head, CancellationToken token)
-    {
-        while (true)
-        {
-            try
-            {
-                TransactionResult result = await transaction.CommitAsync(token);
-                return !result.Committed
-                    && VersionIfOwn(await store.ReadAsync(key, default, token), head) is { } version
-                    ? new TransactionResult(Conflict: null, [version])
-                    : result;
-            }
-            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
-            {
-                await Task.Delay(RetryPause, token);
-            }
-        }
-    }
-
-    private static long? VersionIfOwn(VersionedValue? row, byte[]? head) => head is null
-        ? row is null ? 0 : null
-        : row?.Value.Span.SequenceEqual(head) == true ? row.Version : null;
-
-    /// <summary>
-    /// Checks whether a write that got no answer was applied. Returns the resulting version, or null if the outcome is
-    /// still unknown.
-    /// </summary>
-    private async Task<long?> FindOwnWriteAsync(byte[] key, byte[]? head, CancellationToken token)
-    {
-        try
-        {
-            return VersionIfOwn(await store.ReadAsync(key, default, token), head);
+            return await FindOwnWritesAsync(records, token);
         }
         catch (UnavailableException)
         {

@@ -29,7 +29,7 @@ public sealed class StreamInspector(IKeyValueStore store)
         {
             IEnumerable<Task<StreamQueueStatus>> queues =
                 Enumerable.Range(0, layout.Queues).Select(queue => DescribeAsync(layout, queue, cancellationToken));
-            foreach (StreamQueueStatus status in await Task.WhenAll(queues)) yield return status;
+            foreach (StreamQueueStatus status in await Together.AllAsync(queues)) yield return status;
         }
     }
 
@@ -109,7 +109,7 @@ public sealed class StreamInspector(IKeyValueStore store)
             ? ReaderRecord.Decode(keys.Reader, bytes)
             : ReaderRecord.Empty;
         long first = Math.Max(record.FirstUndelivered, 1);
-        TimeSpan lag = DateTimeOffset.UtcNow - await FindTimeAsync(queue, first, token) ?? TimeSpan.Zero;
+        TimeSpan lag = ProviderRuntime.System.Now - await FindTimeAsync(queue, first, token) ?? TimeSpan.Zero;
         long behind = await queue.CountAsync(first - 1, token)
             + await store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
         return new StreamQueueStatus(layout.Service, layout.Provider, number, record.Silo,

@@ -47,7 +47,18 @@ public sealed record RoutesMessage(
 /// <summary>The cluster as its nodes see it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.ClusterView")]
-public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [property: Id(1)] SiloViewMessage[] Silos);
+public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [property: Id(1)] SiloViewMessage[] Silos)
+{
+    /// <summary>Null if the silo runs a version before 0.4.0.</summary>
+    [Id(2)]
+    internal JobMessage[]? Jobs { get; init; }
+}
+
+/// <summary>How a background job has fared on one silo.</summary>
+[GenerateSerializer, Immutable, Alias("Orleans.Raft.Job")]
+internal sealed record JobMessage([property: Id(0)] string Name, [property: Id(1)] string Silo,
+    [property: Id(2)] DateTimeOffset? LastSuccess, [property: Id(3)] string? LastError,
+    [property: Id(4)] DateTimeOffset? LastErrorAt, [property: Id(5)] bool IsFailing);
 
 /// <summary>The status of one node and its replicas. <paramref name="Node"/> is null if the node did not
 /// answer.</summary>

@@ -134,6 +134,9 @@ public sealed class OrleansRaftOptions
     /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
     internal Func<string?>? Notice { get; set; }
 
+    /// <summary>Lists the background jobs of the silo with this name, for the status.</summary>
+    internal Func<string, JobStatus[]> Jobs { get; set; } = _ => [];
+
     /// <summary>The memory that the nodes of this silo share.</summary>
     internal MemoryPool Memory { get; } = MemoryPool.OfProcess();
 

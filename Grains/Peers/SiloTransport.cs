@@ -47,6 +47,9 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
     public Task<SiloViewMessage> GetView(string node) => Task.FromResult(
         nodes.Find(new NodeName(node))?.View() ?? new SiloViewMessage(node, null, []));
 
+    public Task<JobMessage[]> GetJobs() => Task.FromResult(Array.ConvertAll(nodes.Options.Jobs(nodes.SiloName), job =>
+        new JobMessage(job.Name, job.Silo, job.LastSuccess, job.LastError, job.LastErrorAt, job.IsFailing)));
+
     public Task<StoreKnowledgeMessage?> WaitForKnowledge(Guid seen) => routes.NextKnowledgeAsync(seen);
 
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) => MessageConverter.ToMessage(

@@ -10,8 +10,8 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [StoreGrain("router")]
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name)]
-internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRoutes routes, NodePlaces places)
-    : Grain, IRouterGrain
+internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRoutes routes, NodePlaces places,
+    SiloVersions versions, SiloAddresses silos) : Grain, IRouterGrain
 {
     public Task<RoutesMessage> GetRoutes() => Task.FromResult(routes.Current);
 
@@ -20,9 +20,15 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
     public async Task<ClusterViewMessage> GetStatus()
     {
         if (routes.Known is not { } known) return new ClusterViewMessage(null, []);
+        Task<JobMessage[][]> jobs = Task.WhenAll(silos.Active.Values
+            .Where(silo => versions.Levels.GetValueOrDefault(silo) is >= KnowsVersionsAttribute.Level and < int.MaxValue)
+            .Select(silo => network.GetJobsAsync(silo, nodes.Slowness)));
         SiloViewMessage[] views = await Task.WhenAll(known.Formation.Members.Select(n => ViewOfAsync(n.Name)));
         // Clients of version 0.1.0 cannot read a record with expelled nodes.
-        return new ClusterViewMessage((known.Formation with { Expelled = [] }).Encode(), views);
+        return new ClusterViewMessage((known.Formation with { Expelled = [] }).Encode(), views)
+        {
+            Jobs = [.. (await jobs).SelectMany(ofSilo => ofSilo)],
+        };
     }
 
     private async Task<SiloViewMessage> ViewOfAsync(NodeName node)

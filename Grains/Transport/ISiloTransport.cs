@@ -40,6 +40,10 @@ internal interface ISiloTransport : IGrainService
     [Alias("Execute"), ResponseTimeout("00:00:05")]
     Task<GroupReplyMessage> Execute(uint group, byte kind, [Immutable] byte[] batch);
 
+    /// <summary>This silo's background jobs. Silos before version 0.4.0 lack this method.</summary>
+    [Alias("GetJobs"), ResponseTimeout("00:00:01")]
+    Task<JobMessage[]> GetJobs();
+
     /// <summary>Whether the grains of this silo, which is stopping, still need the store.</summary>
     [Alias("HasGrains"), ResponseTimeout("00:00:05")]
     Task<bool> HasGrains();

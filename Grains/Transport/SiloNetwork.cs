@@ -52,6 +52,15 @@ internal sealed class SiloNetwork(
         }
     }
 
+    /// <summary>A silo's background jobs; empty if it does not answer.</summary>
+    public async Task<JobMessage[]> GetJobsAsync(SiloAddress silo, double slowness)
+    {
+        Task<JobMessage[]> call = SiloAt(silo).Transport.GetJobs();
+        await ((Task)call).WaitAsync(options.Value.FrameTimeout * slowness)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return call.IsCompletedSuccessfully ? await call : [];
+    }
+
     /// <summary>Whether a silo has answered that it lacks our grain service, or even our types.</summary>
     private static bool RunsNoStore(Exception failure) => failure is TypeLoadException
         || (failure is OrleansMessageRejectionException

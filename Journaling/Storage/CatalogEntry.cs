@@ -47,17 +47,13 @@ internal sealed class CatalogEntry(IKeyValueStore store, RecordStore records, by
         return null;
     }
 
-    /// <summary>Returns a function that makes a transaction create the row, or set its format, if that is needed.
-    /// </summary>
-    public async Task<Action<StoreTransaction>> NameFormatAsync(string formatKey, CancellationToken token)
+    /// <summary>Plans to create the row, or to set its format; null if neither is needed.</summary>
+    public async Task<WritePlan?> PlanFormatAsync(string formatKey, CancellationToken token)
     {
         (CatalogRow? row, _, long version) = await ReadAsync(token);
-        byte[]? changed = row?.FormatKey == formatKey
-            ? null
-            : RecordHead.Inline(new CatalogRow(id.Value, formatKey, row?.Properties ?? []).Encode());
-        return transaction =>
-        {
-            if (changed is not null) transaction.RequireVersion(key, version).Put(key, changed);
-        };
+        if (row?.FormatKey == formatKey) return null;
+        byte[] changed = new CatalogRow(id.Value, formatKey, row?.Properties ?? []).Encode();
+        return new WritePlan().RequireVersion(key, version, Reason.Log)
+            .Put(key, RecordHead.Inline(changed, records.Runtime.NextRandom()), Reason.Log);
     }
 }

@@ -75,7 +75,7 @@ internal sealed class RaftJournal(
             return;
         }
         RecordWrite write = await records.WriteAsync(KeyOf(tip.Appends), bytes, default, cancellationToken,
-            also: transaction => transaction.RequireVersion(BaseKey, tip.Base.Number));
+            also: new WritePlan().RequireVersion(BaseKey, tip.Base.Number, Reason.Log));
         _tip = write.Applied
             ? tip with { Appends = tip.Appends + 1, AppendedBytes = tip.AppendedBytes + bytes.Length }
             : throw Stale();
@@ -91,7 +91,7 @@ internal sealed class RaftJournal(
     {
         Tip tip = _tip ??= (await LoadAsync(cancellationToken)).Tip;
         RecordWrite write = await records.ClearAsync(BaseKey, tip.Base, delete: true, cancellationToken,
-            also: transaction => DeleteAppends(transaction, tip).Delete(_entry.Key));
+            also: DeleteAppends(tip).Delete(_entry.Key, Reason.Log));
         _tip = write.Applied ? default(Tip) : throw Stale();
     }
 
@@ -100,10 +100,11 @@ internal sealed class RaftJournal(
     private InconsistentStateException Stale() =>
         new($"The journal '{id}' has changed since it was read. Nothing was written. Read it again.");
 
-    private StoreTransaction DeleteAppends(StoreTransaction transaction, Tip tip)
+    private WritePlan DeleteAppends(Tip tip)
     {
-        for (int append = 0; append < tip.Appends; append++) transaction.Delete(KeyOf(append));
-        return transaction.RequireAbsent(KeyOf(tip.Appends));
+        var plan = new WritePlan();
+        for (int append = 0; append < tip.Appends; append++) plan.Delete(KeyOf(append), Reason.Log);
+        return plan.RequireAbsent(KeyOf(tip.Appends), Reason.Log);
     }
 
     private async Task WriteBaseAsync(Tip tip, string format, List<ReadOnlyMemory<byte>> parts, CancellationToken token)
@@ -118,9 +119,8 @@ internal sealed class RaftJournal(
         RecordWrite write;
         do
         {
-            Action<StoreTransaction> nameFormat = await _entry.NameFormatAsync(format, token);
-            write = await records.WriteAsync(
-                BaseKey, record, tip.Base, token, also: transaction => nameFormat(DeleteAppends(transaction, tip)));
+            write = await records.WriteAsync(BaseKey, record, tip.Base, token,
+                also: DeleteAppends(tip).Add(await _entry.PlanFormatAsync(format, token)));
         }
         // A change of the metadata does not make this writer stale.
         while (write.Refusal?.Key.Span.SequenceEqual(_entry.Key) == true);

@@ -100,7 +100,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     }
 
     /// <summary>After the move, rows are deleted for good. A delayed import must not bring one back.</summary>
-    public void RequireMoving(StoreTransaction import) => import.RequireValue(Keys.Stage, Encode(MoveStage.Moving));
+    public WritePlan RequireMoving() => new WritePlan().RequireValue(Keys.Stage, Encode(MoveStage.Moving), Reason.Move);
 
     private static byte[] Encode(MoveStage stage) => [(byte)stage];
 

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -18,7 +19,8 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     private readonly GrainKeys _keys = new("reminders", services.GetCluster().ServiceId);
     private readonly GrainKeys _markers = new("moves", services.GetCluster().ServiceId, "Default", "reminders");
 
-    private RaftReminderTable Own => field ??= new(new(services.GetStore), _keys);
+    private RaftReminderTable Own =>
+        field ??= new(new(services.GetStore), _keys, services.GetRequiredService<ProviderRuntime>());
 
     public Task StartAsync(CancellationToken cancellationToken = default) => other.StartAsync(cancellationToken);
 
@@ -132,10 +134,9 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
         byte[] marker = _markers.Of(grain, name), key = _keys.Of(grain, name);
         if (await store.GetAsync(marker, default, token) is not null) return;
         // If a condition fails, another import has come first, or the move has finished.
-        StoreTransaction import = store.Transaction().RequireAbsent(marker).Put(marker, "1"u8.ToArray());
-        if (entry is not null) import.Put(key, GrainRows.Encode(entry, entry.ETag ?? ""));
-        stages.RequireMoving(import);
-        await import.CommitAsync(token);
+        WritePlan import = stages.RequireMoving().RequireAbsent(marker, Reason.Move).Put(marker, "1"u8.ToArray(), Reason.Move);
+        if (entry is not null) import.Put(key, GrainRows.Encode(entry, entry.ETag ?? ""), Reason.Record);
+        await import.CommitAsync(store, token);
     }
 
     /// <summary>Writes of reminders have no condition, so an export is checked, and repeated if it came too late.

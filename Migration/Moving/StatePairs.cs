@@ -48,8 +48,8 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             StateChange import = theirs.RecordExists ? states.Write(state, theirs.State) : states.Clear<T>();
             RecordWrite write = await states.ChangeAsync<T>(state, version, import with
             {
-                Stamp = (ImportMark << 16) | (import.Stamp & 0xffff),
-                Require = stages.RequireMoving,
+                Stamp = (ImportMark << 16) | (states.Runtime.NextRandom() & 0xffff),
+                Also = stages.RequireMoving(),
                 IsImport = true,
             }, token);
             if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);

@@ -1,28 +1,35 @@
-using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Removes registrations of silos whose death Orleans did not report, as after a crash of all silos.</summary>
-internal sealed class DirectorySweeper(IEnumerable<RaftGrainDirectory> directories,
-    IClusterMembershipService membership, ILocalSiloDetails self, ILogger<DirectorySweeper> logger)
-    : Sweeper("the registrations of dead silos", TimeSpan.FromMinutes(1), logger)
+internal sealed class DirectorySweeper(
+    IEnumerable<RaftGrainDirectory> directories, IClusterMembershipService membership, IServiceProvider services)
+    : Job("directory", TimeSpan.FromMinutes(1))
 {
     private MembershipVersion _swept = MembershipVersion.MinValue;
 
-    public override async Task SweepAsync(CancellationToken token)
+    public override async Task RunAsync(CancellationToken token)
     {
         ClusterMembershipSnapshot cluster = membership.CurrentSnapshot;
-        SiloAddress? oldest = cluster.Members.Values.Where(member => member.Status == SiloStatus.Active)
-            .Min(member => member.SiloAddress);
-        // One scan by one silo is enough for each change of the membership.
-        if (cluster.Version == _swept || !self.SiloAddress.Equals(oldest)) return;
+        if (cluster.Version == _swept
+            || !await directories.ToAsyncEnumerable().AnyAsync((one, reading) => one.MayHaveRowsAsync(reading), token))
+            return;
+        // One scan by one silo is enough for each change of the membership. Like a lock, the row is not restored.
+        string name = $"{services.GetCluster().ServiceId} {services.GetCluster().ClusterId}";
+        byte[] done = ProviderKeys.Encode($"{ProviderKeys.Prefix("locks", "orleans-raft:swept")}{ProviderKeys.Part(name)}");
+        if (await new JobTurns(services.GetStore(), "orleans-raft:directory")
+            .TryOnceAsync(name, done, $"{cluster.Version.Value}", holding => SweepAsync(cluster, holding), token))
+            _swept = cluster.Version;
+    }
+
+    private async Task SweepAsync(ClusterMembershipSnapshot cluster, CancellationToken token)
+    {
         foreach (RaftGrainDirectory directory in directories)
         {
             await directory.RemoveAllAsync(
                 address => cluster.GetSiloStatus(address.SiloAddress!, address.MembershipVersion) == SiloStatus.Dead,
                 token);
         }
-        _swept = cluster.Version;
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
@@ -76,9 +77,13 @@ internal sealed partial class RaftGrainDirectory(
     }
 
     /// <summary>Removes the registrations that match, unless they are replaced meanwhile.</summary>
-    public Task RemoveAllAsync(Func<GrainAddress, bool> matches, CancellationToken token) => Parallel.ForEachAsync(
+    public Task RemoveAllAsync(Func<GrainAddress, bool> matches, CancellationToken token) => Together.ForEachAsync(
         Store.ScanAsync(keys.All, default, token).Where(row => TryDecode(row) is { } address && matches(address)),
-        new ParallelOptions { MaxDegreeOfParallelism = ConcurrentRemovals, CancellationToken = token }, RemoveAsync);
+        ConcurrentRemovals, row => RemoveAsync(row, token), token);
+
+    /// <summary>Does not wake an idle group.</summary>
+    public ValueTask<bool> MayHaveRowsAsync(CancellationToken token) =>
+        Store.ScanAsync(keys.All, new ScanOptions(Consistency: Consistency.Stale, Limit: 1), token).AnyAsync(token);
 
     private async Task<GrainAddress> RegisterOnceAsync(GrainAddress address, GrainAddress? previous)
     {
@@ -133,7 +138,7 @@ internal sealed partial class RaftGrainDirectory(
             await RemoveAsync(new KeyValueEntry(key, row), CancellationToken.None);
     }
 
-    private async ValueTask RemoveAsync(KeyValueEntry row, CancellationToken token) =>
+    private async Task RemoveAsync(KeyValueEntry row, CancellationToken token) =>
         await Store.CompareAndSetAsync(row.Key, row.Value, replacement: null, cancellationToken: token);
 
     [LoggerMessage(LogLevel.Warning,

@@ -54,11 +54,12 @@ internal sealed class IndexRegistrar(SiloStates states)
     public bool IsPrepared(Type stateClass, StateKind kind) =>
         _kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully;
 
-    private static async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
+    private async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
         Func<Type, T, Task> start, CancellationToken token)
     {
         Lazy<Task> work = started.GetOrAdd(
-            key, static (key, start) => new(() => Task.Run(() => start(key.Item1, key.Item2))), start);
+            key, static (key, with) => new(() => with.Runtime.Start(() => with.start(key.Item1, key.Item2))),
+            (states.Runtime, start));
         try
         {
             await work.Value.WaitAsync(token);

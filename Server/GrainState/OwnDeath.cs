@@ -1,3 +1,5 @@
+using Orleans.Raft.Extensions;
+
 namespace Orleans.Raft.Server;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace Orleans.Raft.Server;
 /// from Orleans only later. Callers that ask at the same time share one read. Thread-safe.
 /// </summary>
 /// <param name="table">Null if the application keeps its membership in another way.</param>
-internal sealed class OwnDeath(ILocalSiloDetails self, IMembershipTable? table = null)
+internal sealed class OwnDeath(ILocalSiloDetails self, ProviderRuntime runtime, IMembershipTable? table = null)
 {
     private readonly Lock _lock = new();
     private Task _last = Task.CompletedTask;
@@ -13,13 +15,15 @@ internal sealed class OwnDeath(ILocalSiloDetails self, IMembershipTable? table =
     // The read that has not begun yet. One that has begun may miss what happened before a caller asked.
     private Task<bool>? _next;
 
+    public ProviderRuntime Runtime => runtime;
+
     public Task<bool> IsDeclaredAsync(CancellationToken token)
     {
         if (table is null) return Task.FromResult(false);
         lock (_lock)
         {
             Task before = _last;
-            _last = _next ??= Task.Run(() => ReadAfterAsync(before, table), CancellationToken.None);
+            _last = _next ??= runtime.Start(() => ReadAfterAsync(before, table));
             return _next.WaitAsync(token);
         }
     }

@@ -18,10 +18,9 @@ internal sealed class SiloStates(
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
-        new StateRows(services.GetStore(), _service, IsUpgradedAsync)
-        {
-            Records = services.GetRequiredService<RecordStore>(),
-        });
+        new StateRows(services.GetStore(), _service, IsUpgradedAsync, Runtime));
+
+    public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 
     public IEnumerable<StateRules> AllRules => _rules.Values;
 

@@ -48,7 +48,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
         await foreach (StateKind[] some in new StateBrowser(Store).KindsAsync(new(states.Rows.Service), token)
             .Where(kind => states.OptionsOf(kind) is not null).Chunk(AtOnce))
         {
-            bool[] fits = await Task.WhenAll(some.Select(async kind =>
+            bool[] fits = await Together.AllAsync(some.Select(async kind =>
                 FindDeclared(kind) is null && await ReadNoteAsync(kind, token) is { } noted
                     ? noted == $"{stateClass}"
                     : await FindAsync(kind, token) == stateClass));

@@ -16,7 +16,7 @@ internal sealed class StateOwner(IStateRow row, OwnDeath death, StateRecord stat
     private const int MaxAttempts = 20;
 
     // Invariant: this owner's writes have the stamps from _firstStamp up to, but not including, _firstStamp + _writes.
-    private readonly long _firstStamp = Random.Shared.NextInt64(long.MaxValue / 2);
+    private readonly long _firstStamp = death.Runtime.NextRandom() / 2;
     private long _writes;
     private bool _hasLoaded;
 

@@ -130,7 +130,7 @@ internal sealed class StateQueries(SiloStates states)
         {
             int count = done == 0 ? 8 : (int)Math.Clamp((long)done * PageBytes / (bytes + 1), 8, 512);
             (StateAddress Address, byte[] Place)[] part = found[done..Math.Min(found.Length, done + count)];
-            StoredRecord?[] records = await Task.WhenAll(part.Select(one => Rows.ReadAsync(one.Address, token)));
+            StoredRecord?[] records = await Together.AllAsync(part.Select(one => Rows.ReadAsync(one.Address, token)));
             done += part.Length;
             foreach (((StateAddress address, byte[] place), StoredRecord? record) in part.Zip(records))
             {

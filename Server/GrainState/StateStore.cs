@@ -9,6 +9,8 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 {
     public OrleansRaftGrainStorageOptions Options => options;
 
+    public ProviderRuntime Runtime => states.Runtime;
+
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
         ReadAsync(states.AddressOf(provider, state), token);
 

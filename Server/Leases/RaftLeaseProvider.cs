@@ -6,16 +6,17 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each lease as a row with a time to live. The row's value is the lease's token.</summary>
-internal sealed class RaftLeaseProvider(Lazy<IKeyValueStore> store, string serviceId) : ILeaseProvider
+internal sealed class RaftLeaseProvider(Lazy<IKeyValueStore> store, string serviceId, ProviderRuntime runtime)
+    : ILeaseProvider
 {
     public Task<AcquireLeaseResult[]> Acquire(string category, LeaseRequest[] leaseRequests) =>
-        Task.WhenAll(
+        Together.AllAsync(
             leaseRequests.Select(request => LeaseAsync(category, request.ResourceKey, request.Duration, null)));
 
-    public Task<AcquireLeaseResult[]> Renew(string category, AcquiredLease[] aquiredLeases) => Task.WhenAll(
+    public Task<AcquireLeaseResult[]> Renew(string category, AcquiredLease[] aquiredLeases) => Together.AllAsync(
         aquiredLeases.Select(lease => LeaseAsync(category, lease.ResourceKey, lease.Duration, lease.Token ?? "")));
 
-    public Task Release(string category, AcquiredLease[] aquiredLeases) => Task.WhenAll(aquiredLeases.Select(lease =>
+    public Task Release(string category, AcquiredLease[] aquiredLeases) => Together.AllAsync(aquiredLeases.Select(lease =>
     {
         byte[] key = KeyOf(category, lease.ResourceKey);
         return store.Value.Transaction().RequireValue(key, Encoding.UTF8.GetBytes(lease.Token ?? "")).Delete(key)
@@ -31,11 +32,11 @@ internal sealed class RaftLeaseProvider(Lazy<IKeyValueStore> store, string servi
         if (held is not null && duration <= TimeSpan.Zero) return Refusal(resource, held);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
         byte[] key = KeyOf(category, resource);
-        string token = held ?? $"{Guid.NewGuid():N}";
+        string token = held ?? $"{runtime.NewId():N}";
         byte[] value = Encoding.UTF8.GetBytes(token);
         StoreTransaction lease = store.Value.Transaction().UseReserve().Put(key, value, duration);
         // The store counts the duration from a later moment, so the holder's view of the lease ends first.
-        DateTime start = DateTime.UtcNow;
+        DateTime start = runtime.Now.UtcDateTime;
         try
         {
             return (await (held is null ? lease.RequireAbsent(key) : lease.RequireValue(key, value)).CommitAsync())

@@ -45,7 +45,8 @@ public static class OrleansRaftProviderExtensions
     public static ISiloBuilder UseOrleansRaftReminders(this ISiloBuilder builder)
     {
         ProviderServices.RequireStore(builder).AddSingleton<IReminderTable>(services =>
-            new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId)));
+            new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
+                services.GetRequiredService<ProviderRuntime>()));
         return builder.AddReminders();
     }
 
@@ -63,7 +64,7 @@ public static class OrleansRaftProviderExtensions
     public static ISiloBuilder AddOrleansRaftGrainDirectory(this ISiloBuilder builder, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        ProviderServices.RequireStore(builder).AddHostedService<DirectorySweeper>().AddSingleton(Create);
+        ProviderServices.RequireStore(builder).AddJob<DirectorySweeper>().AddSingleton(Create);
         int start = builder.Services.Count;
         builder.Services.AddGrainDirectory(name, (services, _) => Create(services));
         // Orleans has added a service that starts whichever directory has this name. Ours needs no start, and one that

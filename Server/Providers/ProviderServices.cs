@@ -26,17 +26,18 @@ internal static class ProviderServices
         // Otherwise a grain's caller would get a serialization error instead of the store's exception.
         builder.Configure<ExceptionSerializationOptions>(
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));
-        builder.Services.TryAddSingleton(services => new RecordStore(services.GetStore()));
+        builder.Services.TryAddSingleton(services =>
+            new RecordStore(services.GetStore(), services.GetRequiredService<ProviderRuntime>()));
         builder.Services.TryAddSingleton<OwnDeath>();
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
             new GrainStates(
                 services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
-        builder.Services.TryAddSingleton<ILeaseProvider>(
-            services => new RaftLeaseProvider(new(services.GetStore), services.GetCluster().ServiceId));
+        builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
+            new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
-        return builder.Services.AddHostedService<ChunkSweeper>();
+        return builder.Services.AddJob<ChunkSweeper>();
     }
 
     /// <summary>Adds what a grain storage needs, beside the storage itself.</summary>
@@ -47,7 +48,7 @@ internal static class ProviderServices
         services.TryAddKeyedSingleton(ProviderKeys.Part(name), new GrainStorageName(name));
         services.TryAddKeyedSingleton(name, (provider, _) => new StateStore(provider.GetRequiredService<SiloStates>(),
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
-        services.AddHostedService<StateWorker>();
+        services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>();
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

@@ -53,7 +53,7 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
     private async Task<T?> AskAsync<T>(Func<SiloStateCalls, Task<T?>> here, Func<IStatesGrain, Task<T?>> elsewhere)
     {
         // The work leaves the grain's one thread free for other clients.
-        if (Calls is { } calls && await Task.Run(() => here(calls)) is { } own) return own;
+        if (Calls is { } calls && await ProviderRuntime.System.Start(() => here(calls)) is { } own) return own;
         if (this.GetPrimaryKeyString().Contains('@')) return default;
         foreach (ClusterMember silo in membership.CurrentSnapshot.Members.Values)
         {

@@ -1,9 +1,11 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each reminder in a row. The row holds its own ETag, because scans do not return versions.</summary>
-internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys) : IReminderTable
+internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime)
+    : IReminderTable
 {
     private IKeyValueStore Store => store.Value;
 
@@ -39,7 +41,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
 
     public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
     {
-        string etag = Guid.NewGuid().ToString("N");
+        string etag = runtime.NewId().ToString("N");
         await Store.PutAsync(keys.Of(entry.GrainId, entry.ReminderName), GrainRows.Encode(entry, etag),
             cancellationToken: cancellationToken);
         return etag;
@@ -57,8 +59,8 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
             && (await Store.DeleteAsync(key, ifVersion: row.Version, cancellationToken)).Applied;
     }
 
-    public Task TestOnlyClearTable() => Parallel.ForEachAsync(Store.ScanAsync(keys.All),
-        async (row, token) => await Store.DeleteAsync(row.Key, cancellationToken: token));
+    public Task TestOnlyClearTable() =>
+        Together.ForEachAsync(Store.ScanAsync(keys.All), atOnce: 64, row => Store.DeleteAsync(row.Key), default);
 
     private async Task<ReminderTableData> ScanAsync(KeyRange[] ranges, CancellationToken token)
     {

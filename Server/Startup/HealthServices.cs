@@ -1,4 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
@@ -7,10 +10,13 @@ namespace Orleans.Raft.Server;
 internal static class HealthServices
 {
     public static void AddSiloHealth(this IServiceCollection services) => services
+        .AddJobRunner()
+        .AddSingleton<IConfigureOptions<OrleansRaftOptions>>(provider => new ConfigureOptions<OrleansRaftOptions>(
+            store => store.Jobs = provider.GetRequiredService<JobBoard>().List))
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
-        .AddSingleton<Extensions.IStateEditor, Client.RemoteStateEditor>()
+        .AddSingleton<IStateEditor, Client.RemoteStateEditor>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
 
     /// <summary>Passes the store to the health service once Orleans has created it. A probe must not create the store:

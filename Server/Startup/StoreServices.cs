@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Storage;
@@ -27,6 +28,9 @@ internal static class StoreServices
             .Add(Check("ready", nodes => nodes.WhyNotReady))
             .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded))
             .Add(BackupServices.Check())
+            .Add(new HealthCheckRegistration("orleans-raft-jobs",
+                provider => new StoreHealthCheck(() => provider.GetRequiredService<JobBoard>().Problem),
+                HealthStatus.Degraded, ["jobs"]))
             .Add(new HealthCheckRegistration("orleans-raft-redundancy",
                 provider => new StoreHealthCheck(() => provider.GetRequiredService<SiloRoutes>().WhyNotRedundant),
                 HealthStatus.Degraded, ["redundancy"]));

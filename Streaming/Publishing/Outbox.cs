@@ -67,12 +67,12 @@ internal sealed class Outbox : IOutbox
 
     private sealed class Write(Outbox outbox, Staged[] events) : IStagedEvents
     {
-        public async Task<Action<StoreTransaction>> PrepareAsync(byte[] stateKey, long version, CancellationToken token)
+        public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token)
         {
             string owner = Convert.ToHexStringLower(SHA256.HashData(stateKey).AsSpan(..16));
             Dictionary<string, long> orders = [];
-            byte[][] keys = new byte[events.Length][];
-            for (int i = 0; i < keys.Length; i++)
+            var plan = new WritePlan();
+            for (int i = 0; i < events.Length; i++)
             {
                 Staged staged = events[i];
                 Queues queues = await staged.Publisher.GetQueuesAsync();
@@ -82,12 +82,9 @@ internal sealed class Outbox : IOutbox
                     orders[prefix] = order = version > 0
                         ? version
                         : await OrderAfterAsync(staged.Publisher, prefix, token);
-                keys[i] = ProviderKeys.Encode($"{prefix}{order:x16}-{i:d3}");
+                plan.Put(ProviderKeys.Encode($"{prefix}{order:x16}-{i:d3}"), staged.Row, Reason.Event);
             }
-            return transaction =>
-            {
-                for (int i = 0; i < keys.Length; i++) transaction.Put(keys[i], events[i].Row);
-            };
+            return plan;
         }
 
         public void NoteCommitted() => outbox._staged.RemoveAll(events.ToHashSet().Contains);

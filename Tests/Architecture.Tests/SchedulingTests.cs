@@ -13,6 +13,7 @@ public sealed partial class SchedulingTests
     [InlineData("Client")]
     [InlineData("Client.Library")]
     [InlineData("KeyValue")]
+    [InlineData("Extensions")]
     [InlineData("Storage")]
     [InlineData("Storage.PostgreSql")]
     public void No_continuation_leaves_the_context_it_was_awaited_in(string project)
@@ -36,6 +37,8 @@ public sealed partial class SchedulingTests
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
     [InlineData("KeyValue", "ConfigureAwait", "Task.Run", "System.Threading.Timer", "System.Threading.Thread",
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
+    [InlineData("Extensions", "ConfigureAwait", "Task.Run", "Task.WhenAll", "System.Threading.Tasks.Parallel",
+        "System.DateTime", "System.Guid.NewGuid", "System.Random.Shared", "System.Diagnostics.Stopwatch")]
     public void System_clocks_threads_and_randomness_are_banned(string project, params string[] symbols)
     {
         string projectFile = File.ReadAllText(Repository.PathOf($"{project}/{project}.csproj"));

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -24,7 +23,8 @@ internal enum LayoutStage : byte
 /// that it can still be restored.
 /// </remarks>
 /// <param name="isUpgraded">Whether every silo knows the new keys.</param>
-internal sealed class StateLayout(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded)
+internal sealed class StateLayout(
+    IKeyValueStore store, string service, Func<Task<bool>> isUpgraded, ProviderRuntime runtime)
 {
     public const string Root = ProviderKeys.Root + "layouts/";
 
@@ -45,7 +45,7 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
 
     /// <summary>The layout for a tool, which never begins the move.</summary>
     public static StateLayout Of(IKeyValueStore store, string service) =>
-        new(store, service, () => Task.FromResult(false));
+        new(store, service, () => Task.FromResult(false), ProviderRuntime.System);
 
     public async Task<LayoutStage> ReadAsync(CancellationToken token, Consistency consistency = default)
     {
@@ -64,8 +64,8 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
         {
             if (_advance is not var (at, last)
                 || (last.IsCompleted
-                    && (!last.IsCompletedSuccessfully || Stopwatch.GetElapsedTime(at) > RecheckPeriod)))
-                _advance = (Stopwatch.GetTimestamp(), Task.Run(TryAdvanceAsync, CancellationToken.None));
+                    && (!last.IsCompletedSuccessfully || runtime.Time.GetElapsedTime(at) > RecheckPeriod)))
+                _advance = (runtime.Time.GetTimestamp(), runtime.Start(TryAdvanceAsync));
             work = _advance.Value.Work;
         }
         await work.WaitAsync(token);
@@ -81,11 +81,10 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
             : new UnavailableException("The states of version 0.2.0 are still moving to their new keys. Try again.");
     }
 
-    /// <summary>Adds the condition that keeps a new state from getting a row in each layout.</summary>
-    public void RequireCreatable(StoreTransaction transaction, StateAddress address, LayoutStage stage)
-    {
-        if (stage != LayoutStage.Moved) transaction.RequireAbsent(stage == LayoutStage.Old ? _key : address.OldRowKey);
-    }
+    /// <summary>The condition that keeps a new state from getting a row in each layout; null if none is needed.</summary>
+    public WritePlan? RequireCreatable(StateAddress address, LayoutStage stage) => stage == LayoutStage.Moved
+        ? null
+        : new WritePlan().RequireAbsent(stage == LayoutStage.Old ? _key : address.OldRowKey, Reason.Layout);
 
     /// <summary>Whether the service has never had a state. Unlike <see cref="AdvanceAsync"/>, it writes nothing.
     /// </summary>
@@ -114,7 +113,7 @@ internal sealed class StateLayout(IKeyValueStore store, string service, Func<Tas
 
     /// <summary>Moves these old rows, whether or not the move has ended. It must have begun.</summary>
     /// <returns>How many rows this call has moved.</returns>
-    public async Task<int> MoveAsync(KeyValueEntry[] rows, CancellationToken token) => (await Task.WhenAll(rows
+    public async Task<int> MoveAsync(KeyValueEntry[] rows, CancellationToken token) => (await Together.AllAsync(rows
         .Select(row => (Address: StateAddress.Parse(row.Key.Span)!, Row: row)).Where(found => found.Address is not null)
         .Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
 

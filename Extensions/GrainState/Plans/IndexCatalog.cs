@@ -80,6 +80,13 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
 
     public StoredIndex? Find(long id) => Array.Find(Indexes, index => index.Id == id);
 
+    public StoredIndex[] IndexesOf(StateKind kind)
+    {
+        if (Indexes.Length == 0) return [];
+        string prefix = kind.Prefix;
+        return [.. Indexes.Where(index => index.Kinds.Contains(prefix))];
+    }
+
     /// <summary>Adds an index, or more kinds to it. Returns this catalog if it has all that.</summary>
     public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds)
     {

@@ -1,5 +1,3 @@
-using Orleans.Raft.KeyValue;
-
 namespace Orleans.Raft.Extensions;
 
 /// <summary>What a silo's rules say about one value of a state.</summary>
@@ -21,8 +19,8 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// <summary>Whether an empty row stays when the state is cleared or expires.</summary>
     public bool KeepsRow { get; init; }
 
-    /// <summary>Must differ from that of every other write.</summary>
-    public long Stamp { get; init; } = Random.Shared.NextInt64();
+    /// <summary>Must differ from that of every other write; null for a random one.</summary>
+    public long? Stamp { get; init; }
 
     public bool UseReserve { get; init; }
 
@@ -35,8 +33,8 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// <summary>Events that are stored with the state.</summary>
     public IStagedEvents? Events { get; init; }
 
-    /// <summary>Adds conditions. If one fails, the result has it as its refusal.</summary>
-    public Action<StoreTransaction>? Require { get; init; }
+    /// <summary>Further conditions and writes. If such a condition fails, the result has it as its refusal.</summary>
+    public WritePlan? Also { get; init; }
 }
 
 /// <summary>Another state has a value of a unique index.</summary>

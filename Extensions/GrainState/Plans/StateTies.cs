@@ -43,8 +43,8 @@ internal sealed record StateDeadline(DateTimeOffset At, DateTimeOffset QueuedAt,
     public static byte[] GivenKey(string service, string stateClass) =>
         ProviderKeys.Encode($"{QueueOf(service)}given/{ProviderKeys.Part(stateClass)}");
 
-    public static DateTimeOffset After(TimeSpan timeToLive) =>
-        DateTimeOffset.FromUnixTimeMilliseconds((DateTimeOffset.UtcNow + timeToLive).ToUnixTimeMilliseconds() + 1);
+    public static DateTimeOffset After(DateTimeOffset start, TimeSpan timeToLive) =>
+        DateTimeOffset.FromUnixTimeMilliseconds((start + timeToLive).ToUnixTimeMilliseconds() + 1);
 
     public static byte[] QueueKey(StateAddress address, DateTimeOffset time) => ProviderKeys.Encode(
         $"{QueueOf(address.Kind.Service)}{time.ToUnixTimeMilliseconds():x12}/{address.Path[StateKind.Root.Length..]}");

@@ -6,10 +6,13 @@ namespace Orleans.Raft.Extensions;
 internal sealed class TiesChange(StateAddress address, VersionedValue? row)
 {
     private readonly List<(StoredIndex Index, byte[] Key)> _claims = [];
-    private readonly List<WriteOperation> _writes = [];
+    private readonly WritePlan _writes = new();
 
     public StateTies Ties { get; private set; } =
         row is null ? StateTies.None : StateTies.Decode(address.TiesKey, row.Value);
+
+    /// <summary>The entries of unique indexes that the state does not have yet.</summary>
+    public IReadOnlyList<(StoredIndex Index, byte[] Key)> Claims => _claims;
 
     public static async Task<TiesChange> BeginAsync(
         IKeyValueStore store, StateAddress address, CancellationToken token) =>
@@ -25,12 +28,12 @@ internal sealed class TiesChange(StateAddress address, VersionedValue? row)
         foreach ((long id, byte[] key) in Ties.Entries)
         {
             if (id != index.Id || wanted.Remove(Convert.ToHexString(key))) kept.Add((id, key));
-            else Write([.. start, .. key], null);
+            else _writes.Delete((byte[])[.. start, .. key], Reason.IndexEntry);
         }
         foreach (byte[] key in wanted.Values)
         {
             kept.Add((index.Id, key));
-            Write([.. start, .. key], address.RowKey);
+            _writes.Put((byte[])[.. start, .. key], address.RowKey, Reason.IndexEntry);
             if (index.Shape.IsUnique) _claims.Add((index, [.. start, .. key]));
         }
         Ties = Ties with { Entries = [.. kept] };
@@ -42,35 +45,29 @@ internal sealed class TiesChange(StateAddress address, VersionedValue? row)
         Entries = Array.FindAll(Ties.Entries, entry => Array.Exists(indexes, index => index.Id == entry.Index)),
     };
 
-    public void Mark(StoredIndex index) => _writes.Add(new WriteOperation(index.MarkKey(address), "1"u8.ToArray()));
+    public void Mark(StoredIndex index) => _writes.Put(index.MarkKey(address), "1"u8.ToArray(), Reason.IndexEntry);
 
     public void SetDeadline(StateDeadline? deadline)
     {
         if (Ties.Deadline?.QueuedAt != deadline?.QueuedAt)
         {
-            if (Ties.Deadline is { } old) Write(StateDeadline.QueueKey(address, old.QueuedAt), null);
-            if (deadline is not null) Write(StateDeadline.QueueKey(address, deadline.QueuedAt), address.RowKey);
+            if (Ties.Deadline is { } old) _writes.Delete(StateDeadline.QueueKey(address, old.QueuedAt), Reason.Deadline);
+            if (deadline is not null)
+                _writes.Put(StateDeadline.QueueKey(address, deadline.QueuedAt), address.RowKey, Reason.Deadline);
         }
         Ties = Ties with { Deadline = deadline };
     }
 
-    /// <summary>The unique index whose value a failed condition has claimed; null for any other condition.</summary>
-    public StoredIndex? FindClaim(TransactionConflict conflict) =>
-        _claims.Find(claim => conflict.Key.Span.SequenceEqual(claim.Key)).Index;
+    /// <summary>The unique index that an entry of <see cref="Claims"/> belongs to.</summary>
+    public StoredIndex IndexOf(ReadOnlyMemory<byte> claim) => _claims.Find(own => claim.Span.SequenceEqual(own.Key)).Index;
 
-    public StoreTransaction AddTo(StoreTransaction transaction)
+    public WritePlan AddTo(WritePlan plan)
     {
-        transaction.RequireVersion(address.TiesKey, row?.Version ?? 0);
-        foreach ((_, byte[] key) in _claims) transaction.RequireAbsent(key);
-        foreach (WriteOperation write in _writes)
-        {
-            if (write.Value is { } value) transaction.Put(write.Key, value);
-            else transaction.Delete(write.Key);
-        }
-        if (Ties.IsEmpty) return row is null ? transaction : transaction.Delete(address.TiesKey);
+        plan.RequireVersion(address.TiesKey, row?.Version ?? 0, Reason.Ties);
+        foreach ((_, byte[] key) in _claims) plan.RequireAbsent(key, Reason.UniqueValue);
+        plan.Add(_writes);
+        if (Ties.IsEmpty) return row is null ? plan : plan.Delete(address.TiesKey, Reason.Ties);
         byte[] ties = Ties.Encode();
-        return row?.Value.Span.SequenceEqual(ties) == true ? transaction : transaction.Put(address.TiesKey, ties);
+        return row?.Value.Span.SequenceEqual(ties) == true ? plan : plan.Put(address.TiesKey, ties, Reason.Ties);
     }
-
-    private void Write(byte[] key, byte[]? value) => _writes.Add(new WriteOperation(key, value));
 }

@@ -51,6 +51,9 @@ public sealed record ClusterStatus(
 {
     /// <summary>The replicas by group. Unlike the other lists, it includes the meta group.</summary>
     public IReadOnlyList<GroupReplicas> Members { get; init; } = [];
+
+    /// <summary>The background jobs of the silos that answered.</summary>
+    public IReadOnlyList<JobStatus> Jobs { get; init; } = [];
 }
 
 /// <summary>A group. <paramref name="Leader"/> is null while none is known.</summary>

@@ -24,8 +24,9 @@ internal sealed class StatusCommand : ShellCommand
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
         slows_writes=. With scheduled backups, the first line of `backups` follows.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
-        only the oldest version that can read the cluster's data. Plain status ends with the line of
-        `upgrade status`, on standard error.
+        only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
+        line for each background job, and with that of `upgrade status`:
+        job expiry state=ok|failing last_success=      and last_error_at= silo= last_error= if it has had one
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         """;
 
@@ -53,6 +54,7 @@ internal sealed class StatusCommand : ShellCommand
         if (context.Output.Json is { } json)
         {
             if (!arguments.Has("health")) StatusJson.AddItems(json, status);
+            if (!arguments.Has("health")) JobLines.AddTo(json, status);
             StatusJson.AddHealth(json, status);
             BackupsCommand.Describe(json, backups, now);
             if (upgrade is not null) json.Text("upgrade", upgrade);
@@ -68,7 +70,7 @@ internal sealed class StatusCommand : ShellCommand
         PrintItems(context, status);
         // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
-        foreach (string line in health) await context.Options.Log.WriteLineAsync(line);
+        foreach (string line in health.Concat(JobLines.Of(status))) await context.Options.Log.WriteLineAsync(line);
         if (upgrade is not null) await context.Options.Log.WriteLineAsync(upgrade);
     }
 

@@ -70,7 +70,7 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
         foreach (IServiceProvider silo in cluster.Silos)
         {
             List<RaftGrainDirectory> directories = [Registry];
-            await ActivatorUtilities.CreateInstance<DirectorySweeper>(silo, directories).SweepAsync(default);
+            await ActivatorUtilities.CreateInstance<DirectorySweeper>(silo, directories).RunAsync(default);
         }
         Assert.Equal(all[2..], await LeftAsync());
     }

@@ -1,3 +1,4 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using static Orleans.Raft.Orleans.Tests.ProviderCluster;
 
@@ -56,5 +57,6 @@ public sealed class ReminderTableTests(ProviderCluster cluster)
     private static ReminderEntry Reminder(GrainId grain, string name) =>
         new() { GrainId = grain, ReminderName = name, StartAt = DateTime.UtcNow, Period = TimeSpan.FromDays(400) };
 
-    private RaftReminderTable Table(string service) => new(new(_store), new GrainKeys("reminders", service));
+    private RaftReminderTable Table(string service) =>
+        new(new(_store), new GrainKeys("reminders", service), ProviderRuntime.System);
 }

@@ -115,7 +115,8 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         ITransactionalStateStorage<Balance> next = Open();
         string? etag = (await next.Load()).ETag;
         // The membership table does not list this silo.
-        var death = new OwnDeath(new LostSilo(), cluster.Services.GetRequiredService<IMembershipTable>());
+        var death = new OwnDeath(
+            new LostSilo(), ProviderRuntime.System, cluster.Services.GetRequiredService<IMembershipTable>());
         ITransactionalStateStorage<Balance> late = Open(new InterceptedStore(cluster.Store), death);
 
         await Assert.ThrowsAsync<InconsistentStateException>(late.Load);

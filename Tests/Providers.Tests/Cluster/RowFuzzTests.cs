@@ -29,7 +29,7 @@ public sealed class RowFuzzTests
             (IndexEntry.Encode([new(3, 200), new(700, 1)]), row => IndexEntry.Encode(IndexEntry.Decode(Key, row))),
         ["segment"] = (new Segment(new(9, 90), Time, [(Id, 9)]).Encode(), row => Segment.Decode(Key, row).Encode()),
         ["catalog"] = (new CatalogRow("j", "json", new() { ["a"] = "1", ["b"] = "2" }).Encode(),
-            row => CatalogRow.Decode(Key, RecordHead.Inline(row)).Row.Encode()),
+            row => CatalogRow.Decode(Key, RecordHead.Inline(row, stamp: 0)).Row.Encode()),
         ["log head"] = (new LogHead(1, 7, [(Id, 3)]).Encode(), row => LogHead.Decode(Key, row).Encode()),
         ["ties"] = (new StateTies([(3, [1, 2])], new(Time, Time, -5, true)).Encode(),
             row => StateTies.Decode(Key, row).Encode()),

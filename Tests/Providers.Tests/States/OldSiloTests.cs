@@ -96,7 +96,7 @@ public sealed class OldSiloTests : IAsyncLifetime
         Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
     }
 
-    private static byte[] Row(int age) => RecordHead.Inline(Encoding.UTF8.GetBytes($"{{\"Age\":{age}}}"));
+    private static byte[] Row(int age) => RecordHead.Inline(Encoding.UTF8.GetBytes($"{{\"Age\":{age}}}"), stamp: 1);
 
     private IUserGrain User(string key) => _cluster.Client.GetGrain<IUserGrain>(key);
 

@@ -136,7 +136,7 @@ public sealed class RolloutTests(SharedCluster cluster)
         {
             rows.Put(
                 new GrainKeys("state", own.Options.ServiceId, "Default").Of(GrainId.Create("user", key), "profile"),
-                RecordHead.Inline("{\"Age\":5}"u8));
+                RecordHead.Inline("{\"Age\":5}"u8, stamp: 1));
         }
         await rows.CommitAsync();
         Assert.Equal("{\"Age\":5}", await SharedCluster.RunAsync(own.Client.ServiceProvider, "state get user short"));

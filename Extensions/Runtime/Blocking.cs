@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 /// </summary>
 internal static class Blocking
 {
-    public static void Run(Func<Task> call) => Task.Run(call).GetAwaiter().GetResult();
+    public static void Run(Func<Task> call) => ProviderRuntime.System.Start(call).GetAwaiter().GetResult();
 
-    public static T Run<T>(Func<Task<T>> call) => Task.Run(call).GetAwaiter().GetResult();
+    public static T Run<T>(Func<Task<T>> call) => ProviderRuntime.System.Start(call).GetAwaiter().GetResult();
 }

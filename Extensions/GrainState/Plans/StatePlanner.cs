@@ -1,0 +1,48 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Decides which rows a change of a state requires and writes. It commits nothing.</summary>
+internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
+{
+    /// <summary>Plans the state's own row, under its key of either layout.</summary>
+    public async ValueTask<RecordPlan> PlanRowAsync(
+        byte[] key, StateAddress address, RecordVersion expected, StateChange change, long stamp, CancellationToken token)
+    {
+        // With events the row stays. If the answer is lost, only the row can tell that they were stored.
+        bool deletes = change is { Value: null, KeepsRow: false, Events: null };
+        RecordPlan record = change.Value is { } value
+            ? await records.PlanWriteAsync(key, value, expected, stamp, change.UseReserve, token)
+            : await records.PlanClearAsync(key, expected, deletes, stamp, token);
+        record.Plan.Add(change.Also);
+        if (deletes && address.IsShortened) record.Plan.Delete(address.IdKey, Reason.GrainId);
+        else if (address.WholeId is { } whole) record.Plan.Put(address.IdKey, whole, Reason.GrainId);
+        return record;
+    }
+
+    /// <summary>Plans the state's index entries and its deadline.</summary>
+    /// <param name="shared">The keys of entries to leave out, in hexadecimal.</param>
+    public async Task<TiesChange> PlanTiesAsync(StateAddress address, StateChange change, long stamp,
+        StoredIndex[] indexes, List<string>? shared, CancellationToken token)
+    {
+        TiesChange ties = await TiesChange.BeginAsync(store, address, token);
+        ties.KeepOnly(indexes);
+        foreach (StoredIndex index in indexes)
+        {
+            byte[] start = index.Entries(address.Kind.Service);
+            if (change.Value is null) ties.SetEntries(index, []);
+            else if (!change.Facts.Values.TryGetValue(index.Shape, out byte[][]? values)) ties.Mark(index);
+            else ties.SetEntries(index, values.Select(value => index.EntryOf(value, address))
+                .Where(entry => shared?.Contains(Convert.ToHexString([.. start, .. entry])) != true));
+        }
+        StateDeadline? deadline = null;
+        if (change is { Value: not null, Facts.TimeToLive: { } left })
+        {
+            DateTimeOffset at = StateDeadline.After(records.Runtime.Now, left);
+            deadline = new(at, ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at, stamp,
+                change.KeepsRow);
+        }
+        ties.SetDeadline(deadline);
+        return ties;
+    }
+}

@@ -1,0 +1,10 @@
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Removes chunks that no record uses. Any number of processes may do so at once.</summary>
+internal sealed class ChunkSweeper(IServiceProvider services, ProviderRuntime runtime)
+    : Job("chunks", TimeSpan.FromMinutes(1))
+{
+    private readonly ChunkStore _chunks = new(services.GetStore(), runtime);
+
+    public override Task RunAsync(CancellationToken token) => _chunks.SweepAsync(token);
+}

@@ -1,0 +1,144 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Why a plan has a condition or a write.</summary>
+internal enum Reason : byte
+{
+    /// <summary>The record itself: it has the expected version, and gets its new head.</summary>
+    Record,
+
+    /// <summary>The chunks of a large value, and the lease of their upload.</summary>
+    Chunks,
+
+    /// <summary>A state has a row in only one layout.</summary>
+    Layout,
+
+    /// <summary>The writer knows the state's present indexes.</summary>
+    Guard,
+
+    /// <summary>The row that lists a state's index entries and its deadline.</summary>
+    Ties,
+    IndexEntry,
+
+    /// <summary>No other state has this value of a unique index.</summary>
+    UniqueValue,
+    Deadline,
+
+    /// <summary>The whole id of a grain whose key is shortened.</summary>
+    GrainId,
+    Event,
+
+    /// <summary>A move to or from another provider is in the stage that the writer assumes.</summary>
+    Move,
+
+    /// <summary>Other rows of the same journal or event log.</summary>
+    Log,
+}
+
+/// <summary>A condition that did not hold.</summary>
+/// <param name="Plan">Its plan's place among those that were committed together.</param>
+/// <param name="Version">The version that the key had; 0 if it was missing.</param>
+internal sealed record Refusal(int Plan, Reason Reason, ReadOnlyMemory<byte> Key, long Version);
+
+/// <summary>Conditions and writes, each with its reason. Making a plan changes nothing. Not thread-safe.</summary>
+internal sealed class WritePlan
+{
+    private readonly List<(TransactionCondition Condition, Reason Reason)> _conditions = new(capacity: 2);
+    private readonly List<(WriteOperation Write, Reason Reason)> _writes = new(capacity: 1);
+
+    public IReadOnlyList<(TransactionCondition Condition, Reason Reason)> Conditions => _conditions;
+
+    public IReadOnlyList<(WriteOperation Write, Reason Reason)> Writes => _writes;
+
+    /// <summary>Whether a full store must take these writes too.</summary>
+    public bool UsesReserve { get; init; }
+
+    /// <summary>Applies the writes of all plans as one, if all their conditions hold.</summary>
+    /// <returns>The version of each write, in order; or else the first condition that failed.</returns>
+    public static async Task<(IReadOnlyList<long> Versions, Refusal? Refusal)> CommitAsync(
+        IKeyValueStore store, WritePlan[] plans, CancellationToken token)
+    {
+        if (FindClash(plans) is { } clash) return ([], clash);
+        StoreTransaction transaction = store.Transaction();
+        foreach (WritePlan plan in plans) plan.AddTo(transaction);
+        if (Array.TrueForAll(plans, plan => plan.UsesReserve)) transaction.UseReserve();
+        TransactionResult result = await transaction.CommitAsync(token);
+        if (result.Conflict is not { } conflict) return (result.Versions, null);
+        (int failed, int place) = (0, conflict.Condition);
+        while (place >= plans[failed]._conditions.Count) place -= plans[failed++]._conditions.Count;
+        return ([], new Refusal(failed, plans[failed]._conditions[place].Reason, conflict.Key, conflict.Version));
+    }
+
+    /// <returns>The condition that failed; null if the writes were applied.</returns>
+    public async Task<Refusal?> CommitAsync(IKeyValueStore store, CancellationToken token) =>
+        (await CommitAsync(store, [this], token)).Refusal;
+
+    /// <param name="version">0 if the key must be missing.</param>
+    public WritePlan RequireVersion(ReadOnlyMemory<byte> key, long version, Reason reason) =>
+        Require(new TransactionCondition(key, version), reason);
+
+    public WritePlan RequireAbsent(ReadOnlyMemory<byte> key, Reason reason) => RequireVersion(key, 0, reason);
+
+    public WritePlan RequireValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason) =>
+        Require(new TransactionCondition(key, Version: null, value), reason);
+
+    public WritePlan Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, TimeSpan? timeToLive = null) =>
+        Write(new WriteOperation(key, value) { TimeToLive = timeToLive }, reason);
+
+    public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason) =>
+        Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?)), reason);
+
+    /// <param name="other">Null adds nothing.</param>
+    public WritePlan Add(WritePlan? other)
+    {
+        if (other is null) return this;
+        _conditions.AddRange(other._conditions);
+        _writes.AddRange(other._writes);
+        return this;
+    }
+
+    /// <summary>
+    /// The store checks all conditions before any write. So it would let two plans claim the same value, or write the
+    /// same record.
+    /// </summary>
+    private static Refusal? FindClash(WritePlan[] plans)
+    {
+        for (int later = 1; later < plans.Length; later++)
+        {
+            foreach ((TransactionCondition condition, Reason reason) in plans[later]._conditions)
+            {
+                if (plans.Take(later).SelectMany(plan => plan._writes)
+                    .Any(earlier => earlier.Write.Key.Span.SequenceEqual(condition.Key.Span)))
+                    return new Refusal(later, reason, condition.Key, condition.Version ?? 0);
+            }
+        }
+        return null;
+    }
+
+    private WritePlan Require(in TransactionCondition condition, Reason reason)
+    {
+        _conditions.Add((condition, reason));
+        return this;
+    }
+
+    private WritePlan Write(in WriteOperation write, Reason reason)
+    {
+        _writes.Add((write, reason));
+        return this;
+    }
+
+    private void AddTo(StoreTransaction transaction)
+    {
+        foreach ((TransactionCondition condition, _) in _conditions)
+        {
+            if (condition.Version is { } version) transaction.RequireVersion(condition.Key, version);
+            else transaction.RequireValue(condition.Key, condition.Value);
+        }
+        foreach ((WriteOperation write, _) in _writes)
+        {
+            if (write.Value is { } value) transaction.Put(write.Key, value, write.TimeToLive);
+            else transaction.Delete(write.Key);
+        }
+    }
+}

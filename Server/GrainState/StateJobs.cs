@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Background work on one service's states.</summary>
+/// <remarks>
+/// Every silo looks for work with stale reads, which wake no idle group. All of the work is safe on several silos at
+/// once, and a lock only keeps them from repeating it.
+/// </remarks>
+internal abstract class StateJob(string name, SiloStates states) : Job(name, TimeSpan.FromSeconds(1))
+{
+    protected SiloStates States => states;
+
+    protected StateRows Rows => states.Rows;
+
+    protected JobTurns Turns => field ??= new(Rows.Store, "orleans-raft:states");
+
+    protected Task<bool> TryAloneAsync(string work, Func<CancellationToken, Task> run, CancellationToken token) =>
+        Turns.TryAloneAsync($"{Rows.Service} {work}", run, token);
+}
+
+/// <summary>Moves the states of 0.2.0 to their new keys.</summary>
+internal sealed partial class KeyMoveJob(SiloStates states, ILogger<KeyMoveJob> logger) : StateJob("state-keys", states)
+{
+    public override async Task RunAsync(CancellationToken token)
+    {
+        StateLayout layout = Rows.Layout;
+        LayoutStage stage = await layout.ReadAsync(token, Consistency.Stale);
+        if (stage == LayoutStage.Moved)
+        {
+            if (await layout.HasOldRowsAsync(default, token)) LogStrays(logger, $"{StateKind.OldRoot}{Rows.Service}/");
+            HasEnded = true;
+            return;
+        }
+        if (stage == LayoutStage.Old && !await layout.HasOldRowsAsync(Consistency.Stale, token)) return;
+        if (await layout.AdvanceAsync(token) == LayoutStage.Old) return;
+        await TryAloneAsync("layout", async holding =>
+        {
+            if (await layout.MoveAllAsync(holding) is > 0 and var count) LogMoved(logger, count);
+        }, token);
+    }
+
+    [LoggerMessage(431, LogLevel.Information, "Moved {Count} grain states from the keys of version 0.2.0.")]
+    private static partial void LogMoved(ILogger logger, long count);
+
+    [LoggerMessage(503, LogLevel.Warning, "The store has rows below '{Prefix}', where version 0.2.0 keeps grain states. "
+        + "They were written after the states had moved to their new keys, so they are ignored. 'scan --prefix' shows "
+        + "them, and 'del --prefix' removes them.")]
+    private static partial void LogStrays(ILogger logger, string prefix);
+}
+
+/// <summary>Registers this silo's indexes, and builds them.</summary>
+internal sealed partial class IndexJob(SiloStates states, ILogger<IndexJob> logger) : StateJob("indexes", states)
+{
+    public override async Task RunAsync(CancellationToken token)
+    {
+        if (Rows.Layout.Known != LayoutStage.Moved) return;
+        foreach (StateRules rules in States.AllRules) await States.Indexes.RegisterAsync(rules, token);
+        IndexCatalog catalog = await Rows.Catalog.ReadAsync(token, Consistency.Stale);
+        if (catalog.NeedsUpkeep) await TryAloneAsync("catalog", Rows.Catalog.KeepUpAsync, token);
+        foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
+            if (States.KeeperOf(due) is not null && await States.HasAllAsync(token))
+                await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due.Id, holding), token);
+    }
+
+    private async Task BuildAsync(long id, CancellationToken token)
+    {
+        while ((await Rows.Catalog.KeepUpAsync(token)).Find(id) is { Stage: IndexStage.Building } index
+            && States.KeeperOf(index) is { } keeper)
+        {
+            StoredIndex? built = await keeper.BuildPageAsync(token);
+            if (built?.Stage == IndexStage.Ready) LogBuilt(logger, built.Shape.Name, built.Visited);
+            if (built?.Stage == IndexStage.Failed)
+                LogProblems(logger, built.Shape.Name, built.ProblemCount, string.Join(' ', built.Problems));
+        }
+    }
+
+    [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
+    private static partial void LogBuilt(ILogger logger, string index, long count);
+
+    [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met problems "
+        + "({Count}). Mend them, and rebuild it. {Problems}")]
+    private static partial void LogProblems(ILogger logger, string index, long count, string problems);
+}
