@@ -11,11 +11,14 @@ namespace Orleans.Raft.Backups.S3;
 /// </summary>
 internal sealed class S3Place(S3Address address) : IBackupPlace
 {
-    private const int MostReadAttempts = 3;
+    private const int MostReadAttempts = 5;
 
     private static readonly TimeSpan CallLimit = TimeSpan.FromMinutes(2);
 
     private AmazonS3Client? _client;
+
+    /// <summary>The longest object that was listed or whose upload was tried.</summary>
+    private long _longestBytes;
 
     public string Describe(string name) => $"s3://{address.Bucket}/{address.KeyOf(name)}";
 
@@ -29,10 +32,12 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             ListObjectsV2Response page = await CallAsync((s3, limit) => s3.ListObjectsV2Async(request, limit), token);
             files.AddRange((page.S3Objects ?? []).Where(found => !found.Key.EndsWith('/'))
-                .Select(found => new PlacedFile(found.Key[rootLength..], found.Size ?? 0)));
+                .Select(found => new PlacedFile(found.Key[rootLength..], found.Size ?? 0,
+                    found.LastModified?.ToUniversalTime())));
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
         }
         while (request.ContinuationToken is not null);
+        _longestBytes = files.Select(file => file.Length).Append(_longestBytes).Max();
         return files;
     }
 
@@ -42,10 +47,10 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             try
             {
-                await CallAsync((s3, limit) => GetAsync(s3, name, position, target, limit), token);
+                await CallAsync((s3, limit) => GetAsync(s3, name, position, target, limit, token), token);
                 return;
             }
-            catch (HttpIOException) when (attempt < MostReadAttempts)
+            catch (BrokenDownloadException) when (attempt < MostReadAttempts)
             {
                 // The SDK does not repeat a request whose answer breaks off.
             }
@@ -69,15 +74,56 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     public async Task WriteAsync(
         string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
     {
-        using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), token);
+        using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), new PartSizes(_longestBytes), token);
         await fillAsync(upload.AddAsync);
+        // If the server refuses parts that have grown, the next attempt begins with larger ones.
+        _longestBytes = Math.Max(_longestBytes, upload.Length);
         await upload.CompleteAsync();
     }
 
-    public Task DeleteAsync(string name, CancellationToken token) =>
-        CallAsync((s3, limit) => s3.DeleteObjectAsync(address.Bucket, address.KeyOf(name), limit), token);
+    public async Task DeleteAsync(string name, CancellationToken token)
+    {
+        try
+        {
+            await CallAsync((s3, limit) => s3.DeleteObjectAsync(address.Bucket, address.KeyOf(name), limit), token);
+        }
+        // Providers differ in the status with which they protect a locked object.
+        catch (IOException failure) when (failure.InnerException is AmazonS3Exception
+        {
+            StatusCode: HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.MethodNotAllowed
+                or HttpStatusCode.Conflict or HttpStatusCode.UnavailableForLegalReasons,
+        })
+        {
+            throw new UnauthorizedAccessException(failure.Message, failure);
+        }
+    }
 
     public void Dispose() => _client?.Dispose();
+
+    /// <summary>Decides where requests go. The address has precedence over the SDK's own settings.</summary>
+    public static AmazonS3Config Configure(S3Address address)
+    {
+        // Many compatible servers lack Amazon's newer checksums. Uploads carry Content-MD5 instead.
+        var config = new AmazonS3Config
+        {
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+        };
+        // A configuration forgets its URL when it gets or finds a region, so each is read from a new one.
+        if ((address.Endpoint?.AbsoluteUri ?? new AmazonS3Config().ServiceURL) is { Length: > 0 } url)
+        {
+            config.ServiceURL = url;
+            config.AuthenticationRegion = address.Region
+                ?? (address.Endpoint is null ? new AmazonS3Config().RegionEndpoint?.SystemName : null) ?? "us-east-1";
+            // Other providers seldom have a host name for each bucket.
+            config.ForcePathStyle = true;
+        }
+        else if (address.Region is { } region)
+        {
+            config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
+        }
+        return config;
+    }
 
     /// <summary>Limits a request's time, and throws its failures as <see cref="IOException"/>.</summary>
     public async Task<T> CallAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> call, CancellationToken token)
@@ -93,37 +139,35 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
             throw new IOException($"{address} has not answered in time.", late);
         }
         catch (Exception failure) when (failure is AmazonServiceException or AmazonClientException
-            or HttpRequestException or TimeoutException or System.Net.Sockets.SocketException)
+            or HttpRequestException or TimeoutException or System.Net.Sockets.SocketException
+            // The SDK reports some mistakes in a profile like this.
+            or InvalidDataException or InvalidOperationException)
         {
             throw new IOException($"{address} failed: {failure.Message}", failure);
         }
     }
 
-    private async Task<bool> GetAsync(
-        AmazonS3Client s3, string name, long position, Memory<byte> target, CancellationToken token)
+    private async Task<bool> GetAsync(AmazonS3Client s3, string name, long position, Memory<byte> target,
+        CancellationToken token, CancellationToken caller)
     {
         var range = new ByteRange(position, position + target.Length - 1);
         using GetObjectResponse response = await s3.GetObjectAsync(
             new GetObjectRequest { BucketName = address.Bucket, Key = address.KeyOf(name), ByteRange = range }, token);
         if (response.HttpStatusCode != HttpStatusCode.PartialContent && position > 0)
             throw new IOException($"{address} cannot send a part of an object.");
-        await response.ResponseStream.ReadExactlyAsync(target, token);
-        return true;
+        try
+        {
+            await response.ResponseStream.ReadExactlyAsync(target, token);
+            return true;
+        }
+        catch (Exception broken)
+            when (broken is IOException or OperationCanceledException && !caller.IsCancellationRequested)
+        {
+            throw new BrokenDownloadException($"The download of {Describe(name)} broke off: {broken.Message}", broken);
+        }
     }
 
-    private AmazonS3Client Connect()
-    {
-        // Many compatible servers lack Amazon's newer checksums. Every backup is read back instead.
-        var config = new AmazonS3Config
-        {
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-        };
-        if (address.Endpoint is { } endpoint)
-            (config.ServiceURL, config.AuthenticationRegion) = (endpoint.AbsoluteUri, address.Region ?? "us-east-1");
-        else if (address.Region is { } region) config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
-        // Other providers seldom have a host name for each bucket.
-        config.ForcePathStyle = config.ServiceURL is not null;
-        return new AmazonS3Client(config);
-    }
+    private AmazonS3Client Connect() => new(Configure(address));
+
+    private sealed class BrokenDownloadException(string message, Exception cause) : IOException(message, cause);
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Amazon.S3.Model;
 
 namespace Orleans.Raft.Backups.S3;
@@ -5,19 +6,25 @@ namespace Orleans.Raft.Backups.S3;
 /// <summary>
 /// Uploads one object of unknown length, with one part in memory. A small one takes a single request.
 /// </summary>
-internal sealed class S3Upload(S3Place place, string bucket, string key, CancellationToken token) : IDisposable
+internal sealed class S3Upload(S3Place place, string bucket, string key, PartSizes sizes, CancellationToken token)
+    : IDisposable
 {
     private readonly MemoryStream _part = new();
     private readonly List<PartETag> _parts = [];
     private string? _upload;
 
-    /// <summary>Parts grow, because an object can have only 10,000 of them. These hold about 1.6 TiB.</summary>
-    private long PartBytes => (8L << 20) * (1 + (_parts.Count / 250));
+    public long Length { get; private set; }
 
     public async ValueTask AddAsync(ReadOnlyMemory<byte> bytes)
     {
-        _part.Write(bytes.Span);
-        if (_part.Length >= PartBytes) await SendPartAsync();
+        Length += bytes.Length;
+        while (!bytes.IsEmpty)
+        {
+            int room = sizes.After(_parts.Count) - (int)_part.Length, count = Math.Min(bytes.Length, room);
+            _part.Write(bytes.Span[..count]);
+            bytes = bytes[count..];
+            if (count == room) await SendPartAsync();
+        }
     }
 
     public async Task CompleteAsync()
@@ -30,6 +37,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, Cancell
                 BucketName = bucket,
                 Key = key,
                 InputStream = _part,
+                MD5Digest = Digest(),
                 AutoCloseStream = false,
                 UseChunkEncoding = false,
             };
@@ -49,8 +57,17 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, Cancell
 
     public void Dispose() => _part.Dispose();
 
+    /// <summary>A bucket with Object Lock needs this checksum. Amazon's directory buckets do not support it.</summary>
+#pragma warning disable CA5351 // The protocol asks for MD5, and it only detects damage.
+    private string? Digest() => bucket.EndsWith("--x-s3", StringComparison.Ordinal)
+        ? null
+        : Convert.ToBase64String(MD5.HashData(_part.GetBuffer().AsSpan(0, (int)_part.Length)));
+#pragma warning restore CA5351
+
     private async Task SendPartAsync()
     {
+        if (_parts.Count == PartSizes.MostParts)
+            throw new IOException($"{key} is too large for one object of S3; keep the backups in a folder.");
         _upload ??= (await place.CallAsync((s3, limit) => s3.InitiateMultipartUploadAsync(bucket, key, limit), token))
             .UploadId;
         _part.Position = 0;
@@ -62,6 +79,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, Cancell
             PartNumber = _parts.Count + 1,
             InputStream = _part,
             PartSize = _part.Length,
+            MD5Digest = Digest(),
             UseChunkEncoding = false,
         };
         UploadPartResponse sent = await place.CallAsync((s3, limit) => s3.UploadPartAsync(part, limit), token);

@@ -13,10 +13,11 @@ namespace Orleans.Raft.Testing;
 file static class SuiteProgram
 {
     /// <summary>A suite that takes longer has failed, and names the tests that are still running.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(55);
 
-    private static void Main()
+    private static void Main(string[] arguments)
     {
+        if (arguments is [var body]) RunBody(int.Parse(body, System.Globalization.CultureInfo.InvariantCulture));
         var report = new Report();
         var options = new Options();
         // Otherwise xunit serializes every row of every theory, which only editors need.
@@ -27,6 +28,17 @@ file static class SuiteProgram
         Console.WriteLine("The suite has ended.");
         // A thread that a failed test has left behind must not keep the process alive.
         Environment.Exit(report.HasFailed ? 1 : 0);
+    }
+
+    /// <summary>Runs the body of a test that needs a process of its own, and ends the process.</summary>
+    /// <param name="token">The metadata token of a static lambda that returns a task.</param>
+    private static void RunBody(int token)
+    {
+        MethodBase body = Assembly.GetExecutingAssembly().ManifestModule.ResolveMethod(token)!;
+        Task run = Task.Run(() => (Task)body.Invoke(Activator.CreateInstance(body.DeclaringType!), null)!);
+        Task.WaitAny(run);
+        Console.WriteLine(run.IsCompletedSuccessfully ? "The body has ended." : $"{run.Status}: {run.Exception}");
+        Environment.Exit(run.IsCompletedSuccessfully ? 0 : 1);
     }
 }
 

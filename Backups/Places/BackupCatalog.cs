@@ -7,13 +7,23 @@ internal sealed class BackupCatalog
 
     public BackupCatalog(IEnumerable<PlacedFile> files)
     {
-        All = [.. files.Select(StoredBackup.Of).OfType<StoredBackup>().OrderBy(backup => backup.Moment)
+        // Version 0.3.0 repeats the position of an earlier backup if that one has no pointer yet.
+        StoredBackup[] found = [.. files.Select(StoredBackup.Of).OfType<StoredBackup>()
+            .OrderBy(backup => (backup.Position, !backup.HasPositionInId))
             .DistinctBy(backup => (backup.Folder, backup.Id))];
+        All = [.. found.Where(backup => !backup.IsPointer)];
+        Pointers = [.. found.Where(backup => backup.IsPointer)];
         _byId = All.ToDictionary(backup => (backup.Folder, backup.Id));
     }
 
-    /// <summary>The oldest comes first.</summary>
+    /// <summary>In the order in which they were written.</summary>
     public IReadOnlyList<StoredBackup> All { get; }
+
+    /// <summary>See <see cref="StoredBackup.IsPointer"/>.</summary>
+    public IReadOnlyList<StoredBackup> Pointers { get; }
+
+    /// <summary>The lowest position that the next backup may have.</summary>
+    public long NextPosition => All.Concat(Pointers).Select(backup => backup.Position + 1).Append(0).Max();
 
     /// <summary>A backup and the earlier ones that it needs, as far as they are there.</summary>
     public IEnumerable<StoredBackup> ChainOf(StoredBackup backup)
@@ -30,20 +40,38 @@ internal sealed class BackupCatalog
     public bool IsWhole(StoredBackup backup) => ChainOf(backup).Last().Since is null;
 
     /// <summary>
-    /// The backups of one store that can go, in an order that leaves every remaining chain whole after each removal.
+    /// The files of one store that can go, in an order that leaves every remaining chain whole after each removal.
     /// </summary>
     /// <param name="lastGood">Always stays.</param>
-    public IReadOnlyList<StoredBackup> FindOutdated(Retention keep, DateTimeOffset now, StoredBackup lastGood)
+    /// <param name="period">The usual time between two backups.</param>
+    /// <param name="waited">How long attempts have been failing since the latest backup.</param>
+    public IReadOnlyList<StoredBackup> FindOutdated(
+        Retention keep, StoredBackup lastGood, TimeSpan period, TimeSpan waited)
     {
-        IEnumerable<StoredBackup> wanted = keep.Count is { } count
-            // Backups after the last good one were not verified, so they do not count.
-            ? All.TakeLast(count + All.Count(backup => backup.Moment > lastGood.Moment))
-            // The last backup before the limit is the one that a restore of that time needs.
-            : All.Skip(All.Count(backup => now - backup.Moment > keep.Age) - 1);
+        // Backups after the last good one were not verified, so they do not count.
+        IEnumerable<StoredBackup> wanted = All.TakeLast(keep.Count is { } count
+            ? (int)Math.Min(All.Count, (long)count + All.Count(backup => backup.Position > lastGood.Position))
+            : CountWithin(keep.Age!.Value - waited, period));
         HashSet<StoredBackup> kept = [];
         foreach (StoredBackup backup in wanted.Append(lastGood))
             kept.UnionWith([.. ChainOf(backup).TakeWhile(link => !kept.Contains(link))]);
-        return [.. All.Where(backup => !kept.Contains(backup)).OrderByDescending(backup => ChainOf(backup).Count())];
+        IEnumerable<StoredBackup> oldPointers =
+            Pointers.Where(pointer => pointer != Pointers[^1] || All[^1] is { HasPositionInId: false }
+                || !kept.Any(backup => backup.Id == pointer.Since));
+        return [.. All.Where(backup => !kept.Contains(backup)).Concat(oldPointers)
+            .OrderByDescending(backup => ChainOf(backup).Count())];
+    }
+
+    /// <summary>
+    /// How many of the latest backups cover a span. That includes the last one before the span, which a restore of its
+    /// first moment needs. A long gap between two dates may be the jump of a clock, so it counts as about one period.
+    /// </summary>
+    private int CountWithin(TimeSpan span, TimeSpan period)
+    {
+        int count = 1;
+        for (long ticks = 0; count < All.Count && ticks <= span.Ticks; count++)
+            ticks += Math.Clamp((All[^count].Moment - All[^(count + 1)].Moment).Ticks, 0, period.Ticks * 5 / 4);
+        return count;
     }
 }
 

@@ -7,6 +7,9 @@ internal sealed class BackupSource : IDisposable
     private readonly string? _file;
     private readonly BackupKey? _key;
 
+    /// <summary>If the named file is a symbolic link, the folder of its target.</summary>
+    private readonly FolderPlace? _linked;
+
     /// <exception cref="BackupException">The text names no place.</exception>
     public BackupSource(string text, BackupKey? key)
     {
@@ -20,6 +23,8 @@ internal sealed class BackupSource : IDisposable
         else if (File.Exists(text))
         {
             (_place, _file) = (new FolderPlace(Path.GetDirectoryName(Path.GetFullPath(text))!), Path.GetFileName(text));
+            if (File.ResolveLinkTarget(Path.GetFullPath(text), returnFinalTarget: true) is { Exists: true } target)
+                _linked = new FolderPlace(Path.GetDirectoryName(target.FullName)!);
         }
         else
         {
@@ -30,7 +35,7 @@ internal sealed class BackupSource : IDisposable
     /// <summary>Opens the latest backup with its chain; null if the place is empty.</summary>
     /// <param name="latest">Later backups do not count.</param>
     /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
-    public async Task<BackupFile?> OpenLatestAsync(DateTimeOffset? latest, CancellationToken token)
+    public async Task<BackupFile?> OpenLatestAsync(DateTimeOffset? latest, DateTimeOffset now, CancellationToken token)
     {
         IReadOnlyList<PlacedFile> files = await _place.ListAsync("", isDeep: _file is null, token);
         if (_file is not null)
@@ -40,7 +45,8 @@ internal sealed class BackupSource : IDisposable
                 "FileNotFound", $"'{named.Path}' was taken after {latest.Value.UtcDateTime:s}Z");
         }
         IReadOnlyList<StoredBackup> all = new BackupCatalog(files).All;
-        StoredBackup[] early = [.. all.Where(backup => !(backup.Moment > latest))];
+        StoredBackup[] early =
+            [.. latest is { } time ? all.Take(new BackupTimeline(all, time, now).Count(_place.Describe)) : all];
         if (early is not [.., var last])
         {
             // Hidden files come from file systems and tools.
@@ -53,7 +59,7 @@ internal sealed class BackupSource : IDisposable
                     + "the place that they were written to, one backup, or an empty place");
         }
         BackupFile found = await OpenAsync(files, last.File.Name, token);
-        RequireOneStore(early, found.Head);
+        RequireOneStore(early, found.Head, now);
         return found;
     }
 
@@ -61,24 +67,32 @@ internal sealed class BackupSource : IDisposable
     public async Task<BackupFile> OpenAsync(Guid id, CancellationToken token)
     {
         IReadOnlyList<PlacedFile> files = await _place.ListAsync("", isDeep: _file is null, token);
-        string? name = _file ?? new BackupCatalog(files).All.FirstOrDefault(backup => backup.Id == id)?.File.Name;
+        string? name = _file ?? files.FirstOrDefault(found => StoredBackup.Of(found)?.Id == id)?.Name;
         return name is not null && await OpenAsync(files, name, token) is { } file && file.Head.Id == id
             ? file
             : throw new BackupException("FileNotFound", $"'{_place.Describe(_file ?? "")}' does not have the backup "
                 + $"id={id:N}, whose restore has begun; put it back, or begin with empty data directories");
     }
 
-    public void Dispose() => _place.Dispose();
+    public void Dispose()
+    {
+        _place.Dispose();
+        _linked?.Dispose();
+    }
 
     /// <summary>
     /// A store that began empty by accident also writes backups, and they are the latest. So the latest store counts
     /// only if it is the only one, or if it was restored and no other has written since its first backup.
     /// </summary>
-    private void RequireOneStore(StoredBackup[] backups, BackupHead latest)
+    private void RequireOneStore(StoredBackup[] backups, BackupHead latest, DateTimeOffset now)
     {
         string own = backups[^1].Folder;
-        if (backups.SkipWhile(backup => latest.RestoredFrom is not null && backup.Folder != own)
-            .All(backup => backup.Folder == own)) return;
+        // A first backup with a date in the future does not show which store came later.
+        StoredBackup first = backups.First(backup => backup.Folder == own);
+        bool followsOthers = latest.RestoredFrom is not null
+            && (first.HasPositionInId || first.Moment - now < BackupTimeline.Tolerance);
+        if (backups.SkipWhile(backup => followsOthers && backup.Folder != own).All(backup => backup.Folder == own))
+            return;
         IEnumerable<string> stores = backups.GroupBy(backup => backup.Folder).Select(store =>
             $"'{_place.Describe(store.Key)}' (until {store.Last().Moment.UtcDateTime:s}Z)");
         throw new BackupException("BadArgument",
@@ -91,7 +105,10 @@ internal sealed class BackupSource : IDisposable
             ?? throw new BackupException("FileNotFound", $"there is no file '{_place.Describe(name)}'");
         BackupFile latest = await BackupFile.OpenAsync(named.In(_place), _key, token);
         PlacedFile[] beside = [.. files.Where(file => Path.GetDirectoryName(file.Name) == Path.GetDirectoryName(name))];
-        ILookup<Guid?, PlacedFile> byId = beside.ToLookup(file => StoredBackup.Of(file)?.Id);
+        List<IBackupBytes> near = [.. beside.Select(file => file.In(_place))];
+        if (_linked is not null && latest.Head.Since is not null)
+            near.AddRange((await _linked.ListAsync("", isDeep: false, token)).Select(file => file.In(_linked)));
+        ILookup<Guid?, IBackupBytes> byId = near.ToLookup(IdInName);
         BackupFile link = latest;
         for (int length = 1; link.Head.Since is { } since; length++)
         {
@@ -104,19 +121,22 @@ internal sealed class BackupSource : IDisposable
         return latest;
     }
 
+    private static Guid? IdInName(IBackupBytes file) =>
+        StoredBackup.Of(new PlacedFile(Path.GetFileName(file.Name), file.Length))?.Id;
+
     /// <param name="files">By the id in their names. Backups that were taken by hand have none there.</param>
-    private async Task<BackupFile?> FindAsync(Guid id, ILookup<Guid?, PlacedFile> files, CancellationToken token)
+    private async Task<BackupFile?> FindAsync(Guid id, ILookup<Guid?, IBackupBytes> files, CancellationToken token)
     {
-        foreach (PlacedFile file in files[id].Concat(files[null]))
+        foreach (IBackupBytes file in files[id].Concat(files[null]))
         {
             try
             {
-                BackupFile found = await BackupFile.OpenAsync(file.In(_place), _key, token);
+                BackupFile found = await BackupFile.OpenAsync(file, _key, token);
                 if (found.Head.Id == id) return found;
             }
-            catch (BackupException) when (StoredBackup.Of(file) is null)
+            catch (Exception other) when (other is BackupException or FileNotFoundException && IdInName(file) is null)
             {
-                // A folder may hold any other files too.
+                // A folder may hold any other files too, and links to nothing.
             }
         }
         return null;

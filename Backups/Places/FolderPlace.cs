@@ -1,3 +1,4 @@
+using Microsoft.Win32.SafeHandles;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Backups;
@@ -29,7 +30,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
             return [.. from file in FilesIn(top, isDeep)
                        where file.Extension != Unfinished
                        let name = Path.GetRelativePath(_root, file.FullName).Replace(Path.DirectorySeparatorChar, '/')
-                       select new PlacedFile(name, file.Length)];
+                       select Measure(name, file)];
         }, token);
 
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
@@ -94,6 +95,22 @@ internal sealed class FolderPlace(string path) : IBackupPlace
     private static IEnumerable<FileInfo> FilesIn(DirectoryInfo folder, bool isDeep) => folder.EnumerateFiles().Concat(
         (isDeep ? folder.EnumerateDirectories() : []).Where(inner => inner.Name is not ("lost+found" or ['.', ..]))
             .SelectMany(inner => FilesIn(inner, isDeep: inner.LinkTarget is null)));
+
+    /// <summary>A symbolic link has a length and a time of its own, so its target is opened to get those.</summary>
+    private static PlacedFile Measure(string name, FileInfo file)
+    {
+        if (file.LinkTarget is null) return new PlacedFile(name, file.Length, file.LastWriteTimeUtc);
+        try
+        {
+            using SafeFileHandle target = File.OpenHandle(file.FullName, share: FileShare.ReadWrite | FileShare.Delete);
+            return new PlacedFile(name, RandomAccess.GetLength(target), File.GetLastWriteTimeUtc(target));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or NotSupportedException)
+        {
+            // It stays in the list, or a restore would silently take an older backup. Reading it reports the failure.
+            return new PlacedFile(name, Math.Max(1, file.Length));
+        }
+    }
 
     private void RequireRoot()
     {

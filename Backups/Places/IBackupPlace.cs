@@ -27,10 +27,12 @@ internal interface IBackupPlace : IDisposable
     /// <param name="fillAsync">Passes the file's bytes to the function that it is given.</param>
     Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token);
 
+    /// <exception cref="UnauthorizedAccessException">The place works, but refuses to remove this file.</exception>
     Task DeleteAsync(string name, CancellationToken token);
 }
 
-internal sealed record PlacedFile(string Name, long Length)
+/// <param name="Written">When the file was last written, by the clock of the place; null if that is unknown.</param>
+internal sealed record PlacedFile(string Name, long Length, DateTimeOffset? Written = null)
 {
     public IBackupBytes In(IBackupPlace place) => new Bytes(place, this);
 

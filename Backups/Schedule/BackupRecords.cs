@@ -29,6 +29,9 @@ internal sealed record ScheduleRecord(Guid Store)
 
     /// <summary>The latest chains in the place, oldest first.</summary>
     public IReadOnlyList<ChainSummary>? Chains { get; init; }
+
+    /// <summary>The outdated backups that the place refused to remove after the last backup; null if none.</summary>
+    public RefusedRemoval? NotRemoved { get; init; }
 }
 
 /// <summary>Asks for a backup before one is due.</summary>
@@ -47,6 +50,8 @@ internal sealed record GoodBackup(Guid Id, DateTimeOffset Moment, bool IsFull, l
 
 /// <param name="Attempts">How many attempts in a row have failed.</param>
 internal sealed record BackupFailure(string Code, string Message, int Attempts);
+
+internal sealed record RefusedRemoval(int Files, string Reason);
 
 /// <summary>A full backup and the backups of changes that build on it.</summary>
 internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, int Files, long Bytes);

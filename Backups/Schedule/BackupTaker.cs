@@ -6,11 +6,15 @@ namespace Orleans.Raft.Backups;
 /// Takes a store's scheduled backups: writes one, reads it back, and removes those that are outdated.
 /// </summary>
 /// <param name="readKey">Is called for each backup, so that a new key needs no restart.</param>
+/// <param name="every">The time between two backups.</param>
 internal sealed class BackupTaker(
-    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, Retention keep, TimeProvider time)
+    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, Retention keep, TimeSpan every, TimeProvider time)
 {
     private const int MostAttempts = 3;
     private const int MostListedChains = 100;
+
+    /// <summary>Leaves room for a pointer.</summary>
+    private const int MostChainFiles = BackupFormat.MaxChainLength - 1;
 
     /// <summary>A chain ends when its changes outweigh its full backup, but not for less than this.</summary>
     private const long LeastChangeBytes = 1 << 20;
@@ -29,11 +33,11 @@ internal sealed class BackupTaker(
         {
             // The place comes first, so that writers do not pause for a backup that cannot be stored.
             await place.PrepareAsync(folder, mayCreate: record.Good is null, token);
-            // A full place may get room from this.
-            BackupCatalog before = await RemoveOutdatedAsync(folder, record.Good, onlyLists: failures == 0, token);
-            record = record with { Good = await TakeAsync(before, record.Good, token) };
-            BackupCatalog after = await RemoveOutdatedAsync(folder, record.Good, onlyLists: false, token);
-            return record with { Chains = Summarize(after) };
+            if (failures > 0) await MakeRoomAsync(folder, record.Good, BackupPace.Waited(failures, every), token);
+            record = record with { Good = await TakeAsync(folder, record.Good, token) };
+            (BackupCatalog rest, RefusedRemoval? refused) =
+                await RemoveOutdatedAsync(folder, record.Good, waited: TimeSpan.Zero, token);
+            return record with { Chains = Summarize(rest), NotRemoved = refused };
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
         {
@@ -57,23 +61,58 @@ internal sealed class BackupTaker(
             .TakeLast(MostListedChains),
     ];
 
-    private async Task<BackupCatalog> RemoveOutdatedAsync(
-        string folder, GoodBackup? good, bool onlyLists, CancellationToken token)
+    private async Task<BackupCatalog> ListAsync(string folder, CancellationToken token) =>
+        new(await place.ListAsync(folder, isDeep: false, token));
+
+    /// <summary>The last attempt may have failed because the place is full.</summary>
+    private async Task MakeRoomAsync(string folder, GoodBackup? good, TimeSpan waited, CancellationToken token)
     {
-        var catalog = new BackupCatalog(await place.ListAsync(folder, isDeep: false, token));
+        try
+        {
+            await RemoveOutdatedAsync(folder, good, waited, token);
+        }
+        catch (IOException)
+        {
+            // This must not prevent the backup. The removal after the backup reports the failure if it lasts.
+        }
+    }
+
+    private async Task<(BackupCatalog Left, RefusedRemoval? Refused)> RemoveOutdatedAsync(
+        string folder, GoodBackup? good, TimeSpan waited, CancellationToken token)
+    {
+        BackupCatalog catalog = await ListAsync(folder, token);
         // Nothing goes unless a backup that was read back stays, with its whole chain.
-        if (onlyLists || Find(catalog, good) is not { } last) return catalog;
-        IReadOnlyList<StoredBackup> outdated = catalog.FindOutdated(keep, time.GetUtcNow(), last);
-        foreach (StoredBackup backup in outdated) await place.DeleteAsync(backup.File.Name, token);
-        return new BackupCatalog(catalog.All.Except(outdated).Select(backup => backup.File));
+        if (good is null || Find(catalog, good) is not { } last) return (catalog, null);
+        TimeSpan period = good.Took > every ? good.Took : every;
+        return await BackupRemover.RemoveAsync(place, catalog, catalog.FindOutdated(keep, last, period, waited), token);
+    }
+
+    /// <summary>
+    /// A restore also compares the backups of different stores. Their folders matter for a store's first backup, and
+    /// for as long as its positions are ahead of this clock.
+    /// </summary>
+    private async Task<long> FindNextPositionAsync(BackupCatalog own, CancellationToken token)
+    {
+        if (own.All.Count > 0 && own.NextPosition <= time.GetUtcNow().ToUnixTimeMilliseconds()) return own.NextPosition;
+        try
+        {
+            return new BackupCatalog(await place.ListAsync("", isDeep: true, token)).NextPosition;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // Another user's folder is in the place. A restore cannot list it either, and must name a store's folder.
+            return own.NextPosition;
+        }
     }
 
     private static StoredBackup? Find(BackupCatalog catalog, GoodBackup? good) =>
         catalog.All.FirstOrDefault(backup => backup.Id == good?.Id && catalog.IsWhole(backup));
 
-    private async Task<GoodBackup> TakeAsync(BackupCatalog catalog, GoodBackup? last, CancellationToken token)
+    private async Task<GoodBackup> TakeAsync(string folder, GoodBackup? last, CancellationToken token)
     {
         long start = time.GetTimestamp();
+        BackupCatalog catalog = await ListAsync(folder, token);
+        long position = await FindNextPositionAsync(catalog, token);
         BackupKey? key = readKey();
         BackupFile? earlier = await OpenToExtendAsync(catalog, last, key, token);
         for (int attempt = 1; ; attempt++)
@@ -85,10 +124,11 @@ internal sealed class BackupTaker(
                 if (earlier is { Head.Image: { } id }
                     && await image.FindChangesAsync(id, token) is { AreMostKnown: true } changes)
                     content = content.Since(earlier, changes, token);
-                // The order of the names must not depend on the clocks of different silos.
-                DateTimeOffset least = catalog.All is [.., var latest] ? latest.Moment.AddMilliseconds(1) : default;
-                BackupHead head = content.Head.Moment < least ? content.Head with { Moment = least } : content.Head;
-                (long rows, long bytes) = await StoreAsync(content with { Head = head }, key, token);
+                bool isInOrder = image.Moment.ToUnixTimeMilliseconds() >= position;
+                BackupHead head = content.Head;
+                if (!isInOrder) head = head with { Id = StoredBackup.NewId(position, isPointer: false) };
+                (long rows, long bytes) = await StoreAsync(content with { Head = head }, head.Moment, key, token);
+                if (!isInOrder) await StorePointerAsync(head, position, key, token);
                 return new GoodBackup(
                     head.Id, image.Moment, head.Since is null, rows, bytes, time.GetElapsedTime(start));
             }
@@ -99,6 +139,20 @@ internal sealed class BackupTaker(
         }
     }
 
+    /// <summary>See <see cref="StoredBackup.IsPointer"/>.</summary>
+    private async Task StorePointerAsync(BackupHead target, long position, BackupKey? key, CancellationToken token)
+    {
+        BackupHead head = target with
+        {
+            Id = StoredBackup.NewId(position, isPointer: true),
+            Since = target.Id,
+            SincePath = place.Describe(StoredBackup.NameOf(target, target.Moment)),
+            Sections = null,
+        };
+        await StoreAsync(new BackupContent(head, AsyncEnumerable.Empty<BackupRow>()),
+            DateTimeOffset.FromUnixTimeMilliseconds(position), key, token);
+    }
+
     /// <summary>Opens the last good backup; null if the next one must be a full one.</summary>
     private async Task<BackupFile?> OpenToExtendAsync(
         BackupCatalog catalog, GoodBackup? good, BackupKey? key, CancellationToken token)
@@ -106,7 +160,7 @@ internal sealed class BackupTaker(
         if (Find(catalog, good) is not { } last) return null;
         StoredBackup[] chain = [.. catalog.ChainOf(last)];
         long changes = chain[..^1].Sum(link => link.File.Length);
-        if (chain.Length == BackupFormat.MaxChainLength || changes > Math.Max(chain[^1].File.Length, LeastChangeBytes))
+        if (chain.Length >= MostChainFiles || changes > Math.Max(chain[^1].File.Length, LeastChangeBytes))
             return null;
         try
         {
@@ -120,9 +174,9 @@ internal sealed class BackupTaker(
     }
 
     private async Task<(long Rows, long Bytes)> StoreAsync(
-        BackupContent content, BackupKey? key, CancellationToken token)
+        BackupContent content, DateTimeOffset timeInName, BackupKey? key, CancellationToken token)
     {
-        string name = StoredBackup.NameOf(content.Head);
+        string name = StoredBackup.NameOf(content.Head, timeInName);
         (long rows, long length, long worksSince) = (0, 0, time.GetTimestamp());
         await place.WriteAsync(name, async write =>
         {

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Backups;
 /// store that anybody has written to is never restored.
 /// </summary>
 /// <param name="client">Must reach the store although the silo does not serve yet.</param>
-internal sealed class StartRestore(KvClient client)
+internal sealed class StartRestore(KvClient client, TimeProvider time)
 {
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
@@ -50,8 +50,9 @@ internal sealed class StartRestore(KvClient client)
     {
         if (await BackupRecords.Restore.ReadAsync(client, token) is not ({ HasEnded: false } record, var stored))
             return null;
-        BackupFile? backup =
-            record.Backup is { } id ? await source.OpenAsync(id, token) : await source.OpenLatestAsync(latest, token);
+        BackupFile? backup = record.Backup is { } id
+            ? await source.OpenAsync(id, token)
+            : await source.OpenLatestAsync(latest, time.GetUtcNow(), token);
         long rows = 0;
         if (backup is not null)
         {

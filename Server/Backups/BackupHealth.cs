@@ -14,7 +14,7 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
 
     private readonly BackupSettings _settings;
     private readonly Meter _meter = new(StoreMetrics.Name);
-    private readonly DateTimeOffset _started = TimeProvider.System.GetUtcNow();
+    private readonly ObservedAge _good = new(TimeProvider.System);
     private volatile ScheduleRecord? _record;
 
     public BackupHealth(BackupSettings settings)
@@ -43,10 +43,13 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     /// <summary>
     /// Counts from this silo's start while there is no good backup, so that an alert on it still fires.
     /// </summary>
-    private TimeSpan Age => TimeProvider.System.GetUtcNow() - (_record?.Good?.Moment ?? _started) is var age
-        && age > TimeSpan.Zero ? age : TimeSpan.Zero;
+    private TimeSpan Age => _good.Age;
 
-    public ScheduleRecord? Note(ScheduleRecord? record) => _record = record;
+    public ScheduleRecord? Note(ScheduleRecord? record)
+    {
+        _good.Note(record?.Good?.Moment, record?.Good?.Took ?? TimeSpan.Zero);
+        return _record = record;
+    }
 
     public void Dispose() => _meter.Dispose();
 }

@@ -16,11 +16,10 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>The pause after a failure. It doubles with each further one, up to the usual period.</summary>
-    private static readonly TimeSpan FirstRetry = TimeSpan.FromMinutes(1);
-
     /// <summary>How much longer a silo waits than the one that took the last backup.</summary>
     private static readonly TimeSpan Precedence = TimeSpan.FromSeconds(5);
+
+    private readonly ObservedAge _attempt = new(Time);
 
     private static TimeProvider Time => TimeProvider.System;
 
@@ -84,14 +83,11 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
 
     private TimeSpan UntilDue(ScheduleRecord? record, Guid? wish)
     {
-        if (record?.Attempted is not { } attempted || wish != record.Served) return TimeSpan.Zero;
-        TimeSpan period = settings.Every;
-        if (record.Failure is { Attempts: var failures and < 20 } && FirstRetry * (1 << (failures - 1)) is var pause)
-            period = pause < period ? pause : period;
-        TimeSpan since = Time.GetUtcNow() - attempted;
-        // An attempt far in the future was made with a wrong clock, and must not stop the backups.
-        if (-since > period + FirstRetry) return TimeSpan.Zero;
-        return period - since + (record.Writer == nodes.SiloName ? TimeSpan.Zero : Precedence);
+        _attempt.Note(record?.Attempted, record is { Failure: null, Good: { } good } ? good.Took : TimeSpan.Zero);
+        // An attempt that was made with a wrong clock must not delay the backups.
+        if (record?.Attempted is null || wish != record.Served || _attempt.IsUnknown) return TimeSpan.Zero;
+        return BackupPace.PauseAfter(record.Failure?.Attempts ?? 0, settings.Every) - _attempt.Age
+            + (record.Writer == nodes.SiloName ? TimeSpan.Zero : Precedence);
     }
 
     private async Task AttemptAsync(IBackupPlace place, CancellationToken token)
@@ -105,11 +101,13 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
             await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, new ScheduleRecord(Guid.NewGuid()), token);
             return;
         }
-        var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, Time);
+        var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, Time);
         record = await taker.RunAsync(record with { Writer = nodes.SiloName, Served = wish }, token);
         if (record.Failure is { } failure) LogFailed(logger, record.Place!, failure.Message);
         else LogTaken(
             logger, record.Good!.IsFull ? "full backup" : "backup of changes", record.Good.Rows, record.Place!);
+        if (record is { Failure: null, NotRemoved: { } refused })
+            LogNotRemoved(logger, refused.Files, record.Place!, refused.Reason);
         await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, record, token);
     }
 
@@ -124,4 +122,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
 
     [LoggerMessage(347, LogLevel.Error, "{Reason}")]
     private static partial void LogNotRestored(ILogger logger, string reason);
+
+    [LoggerMessage(349, LogLevel.Warning, "{Files} outdated backups stay in {Place}, which refuses to remove them. If "
+        + "it locks its files, set Backup:Keep to more than that time. {Reason}")]
+    private static partial void LogNotRemoved(ILogger logger, int files, string place, string reason);
 }

@@ -121,7 +121,8 @@ internal sealed partial class SiloRestore(
         await using KvClient client = store.CreateRestoreClient();
         try
         {
-            if (await new StartRestore(client).FindUnfinishedAsync(token) is not { } why) return true;
+            var restore = new StartRestore(client, TimeProvider.System);
+            if (await restore.FindUnfinishedAsync(token) is not { } why) return true;
             nodes.WhyHeldBack = why;
             throw Refuse(why);
         }
@@ -139,7 +140,7 @@ internal sealed partial class SiloRestore(
     /// <returns>Whether the store may serve.</returns>
     private async Task<bool> TryFollowAsync(KvClient client, string place, CancellationToken token)
     {
-        var restore = new StartRestore(client);
+        var restore = new StartRestore(client, TimeProvider.System);
         try
         {
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);

@@ -12,6 +12,7 @@ internal sealed class BackupsCommand : ShellCommand
 
     public override string Details => """
         backup store= place= last= age_seconds= kind= rows= bytes= writer=      and failures= problem= after a failure
+        That line ends with not_removed= if the place refuses to remove outdated backups.
         chain first= last= files= bytes=      a full backup and the backups of changes that build on it
         With PLACE, a folder or s3://BUCKET/PREFIX, the kv tool needs no cluster, and prints a line for each file:
         file taken= kind=full|changes bytes= restorable=yes|no path=
@@ -49,7 +50,8 @@ internal sealed class BackupsCommand : ShellCommand
                 + $"kind={Kind(good.IsFull)} rows={good.Rows} bytes={good.Bytes}")
         + $" writer={Fields.Of(record.Writer)}" + (record.Failure is not { } failure
             ? ""
-            : $" failures={failure.Attempts} problem={Fields.Of(failure.Message)}");
+            : $" failures={failure.Attempts} problem={Fields.Of(failure.Message)}")
+        + (record.NotRemoved is { } refused ? $" not_removed={refused.Files}" : "");
 
     /// <summary>Adds the property <c>backup</c>, which is null without scheduled backups.</summary>
     public static void Describe(JsonResult json, ScheduleRecord? record, DateTimeOffset now)
@@ -65,7 +67,9 @@ internal sealed class BackupsCommand : ShellCommand
             .Number("ageSeconds", good is null ? null : Math.Max(0, (long)(now - good.Moment).TotalSeconds))
             .Text("kind", good is null ? null : Kind(good.IsFull)).Number("rows", good?.Rows)
             .Number("bytes", good?.Bytes).Text("writer", record.Writer)
-            .Number("failures", record.Failure?.Attempts ?? 0).Text("problem", record.Failure?.Message).End();
+            .Number("failures", record.Failure?.Attempts ?? 0).Text("problem", record.Failure?.Message);
+        if (record.NotRemoved is { } refused) json.Number("notRemoved", refused.Files);
+        json.End();
     }
 
     public static async Task ListAsync(Word word, ShellOutput output, CancellationToken cancellationToken)

@@ -13,6 +13,7 @@ public sealed class ScheduledBackupTests : ShellTests
     private ScheduleRecord _record = new(Guid.NewGuid());
     private Retention _keep = new(Age: null, Count: 100);
     private BackupKey? _key;
+    private string? _locked;
 
     private string Place => PathOf("place");
 
@@ -71,6 +72,61 @@ public sealed class ScheduledBackupTests : ShellTests
         Assert.Contains("other files", await ExpectErrorAsync("FileNotFound", $"restore '{Folder}'"));
         await LinesAsync($"restore '{Path.GetDirectoryName(first)}'");
         await ExpectAsync(["get a"], "1");
+    }
+
+    [Fact]
+    public async Task A_backup_from_the_future_neither_removes_history_nor_hides_or_misdates_later_backups()
+    {
+        _keep = new Retention(TimeSpan.FromDays(7), Count: null);
+        await LinesAsync("put day monday");
+        await BackUpAsync();
+        string monday = Assert.Single(Files);
+        await BackUpAsync();
+        DateAMonthAhead(Files[1]);
+        await LinesAsync("put day tuesday");
+        await BackUpAsync();
+        DateTimeOffset tuesday = _record.Good!.Moment;
+        await LinesAsync("put day wednesday");
+        await BackUpAsync();
+
+        string[] listed = await LinesAsync($"backups '{Place}'");
+        Assert.Equal((monday, $"{tuesday.UtcDateTime:s}Z", $"{_record.Good.Moment.UtcDateTime:s}Z", "(4 backups)"),
+            (Field(listed[0], "path"), Field(listed[2], "taken"), Field(listed[3], "taken"), listed[4]));
+        await ExpectDayAsync("wednesday", $"'{Place}'");
+        await ExpectDayAsync("wednesday", $"'{Place}' --at {TimeProvider.System.GetUtcNow().UtcDateTime:O}");
+        await ExpectDayAsync("tuesday", $"'{Place}' --at {tuesday.UtcDateTime:O}");
+        // Version 0.3.0 takes the file with the last name, which is the one pointer.
+        Assert.Equal(5, Files.Length);
+        await ExpectDayAsync("wednesday", $"'{Files[^1]}'");
+    }
+
+    [Fact]
+    public async Task A_restored_store_comes_after_one_whose_last_backup_is_from_the_future()
+    {
+        await LinesAsync("put day monday");
+        await BackUpAsync();
+        DateAMonthAhead(Assert.Single(Files));
+        await BackupRecords.Restore.WriteAsync(Host.Store, new RestoreRecord(_record.Good!.Id, 1, true), default);
+        _record = new ScheduleRecord(Guid.NewGuid());
+        await LinesAsync("put day tuesday");
+        await BackUpAsync();
+        await ExpectDayAsync("tuesday", $"'{Place}'");
+    }
+
+    [Fact]
+    public async Task A_backup_that_cannot_be_removed_keeps_its_chain_and_other_chains_go()
+    {
+        await LinesAsync("put a 1");
+        for (int i = 0; i < 5; i++)
+        {
+            if (i is 2 or 4) _record = _record with { Good = null };
+            await BackUpAsync();
+        }
+        string[] before = Files;
+        (_keep, _locked) = (new Retention(Age: null, Count: 1), Path.GetFileName(before[1]));
+        await BackUpAsync();
+        Assert.Equal([before[0], before[1], before[4]], Files[..^1]);
+        Assert.EndsWith(" not_removed=2", (await LinesAsync("backups"))[0]);
     }
 
     [Fact]
@@ -188,6 +244,20 @@ public sealed class ScheduledBackupTests : ShellTests
 
     protected override async Task StopHostAsync() => await _cluster.DisposeAsync();
 
+    private static void DateAMonthAhead(string file)
+    {
+        DateTime ahead = TimeProvider.System.GetUtcNow().UtcDateTime.AddMonths(1);
+        File.SetLastWriteTimeUtc(file, ahead);
+        string name = $"{ahead:yyyyMMdd'T'HHmmss.fff'Z'}-{Path.GetFileName(file).Split('-', 2)[1]}";
+        File.Move(file, Path.Combine(Path.GetDirectoryName(file)!, name));
+    }
+
+    private async Task ExpectDayAsync(string day, string source)
+    {
+        await LinesAsync($"del day\nrestore {source} --prefix day --yes");
+        await ExpectAsync(["get day"], day);
+    }
+
     private async Task<(bool IsFull, long Rows)> BackUpAsync()
     {
         await AttemptAsync();
@@ -201,12 +271,37 @@ public sealed class ScheduledBackupTests : ShellTests
         // Groups tell their changes only at the newest feature level, which a count waits for.
         await client.CountAsync(KeyRange.All);
         await WriteRecordAsync();
-        using var place = new FolderPlace(Place);
-        _record =
-            await new BackupTaker(client, place, () => _key, _keep, TimeProvider.System).RunAsync(_record, default);
+        using var place = new LockingPlace(new FolderPlace(Place), _locked);
+        _record = await new BackupTaker(client, place, () => _key, _keep, TimeSpan.FromHours(1), TimeProvider.System)
+            .RunAsync(_record, default);
         await WriteRecordAsync();
 
         async Task WriteRecordAsync() => Assert.True(await BackupRecords.Schedule.TryWriteAsync(
             client, (await BackupRecords.Schedule.ReadAsync(client, default)).Stored, _record, default));
+    }
+
+    /// <summary>A place that refuses to remove one file.</summary>
+    private sealed class LockingPlace(IBackupPlace inner, string? locked) : IBackupPlace
+    {
+        public string Describe(string name) => inner.Describe(name);
+
+        public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
+            inner.ListAsync(folder, isDeep, token);
+
+        public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) =>
+            inner.ReadAsync(name, position, target, token);
+
+        public Task PrepareAsync(string folder, bool mayCreate, CancellationToken token) =>
+            inner.PrepareAsync(folder, mayCreate, token);
+
+        public Task WriteAsync(
+            string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
+            inner.WriteAsync(name, fillAsync, token);
+
+        public Task DeleteAsync(string name, CancellationToken token) => Path.GetFileName(name) == locked
+            ? throw new UnauthorizedAccessException("It is locked.")
+            : inner.DeleteAsync(name, token);
+
+        public void Dispose() => inner.Dispose();
     }
 }

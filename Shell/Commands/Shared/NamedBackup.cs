@@ -9,11 +9,12 @@ internal sealed class NamedBackup : IDisposable
     private readonly BackupFiles _files;
     private readonly BackupSource? _source;
     private readonly DateTimeOffset? _latest;
+    private readonly TimeProvider _time;
     private readonly CancellationToken _token;
 
     public NamedBackup(ShellContext context, CommandArguments arguments, string[] paths, CancellationToken token)
     {
-        (_paths, _token) = (paths, token);
+        (_paths, _time, _token) = (paths, context.Options.TimeProvider, token);
         bool isPlace = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place));
         _latest = ReadTime(arguments, isPlace);
         _files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), token);
@@ -36,7 +37,7 @@ internal sealed class NamedBackup : IDisposable
 
     public async Task<BackupFile> OpenAsync() => _source is null
         ? (await _files.OpenChainAsync(_paths))[0]
-        : await _source.OpenLatestAsync(_latest, _token)
+        : await _source.OpenLatestAsync(_latest, _time.GetUtcNow(), _token)
             ?? throw new ShellException("FileNotFound", $"'{_paths[0]}' holds no backup");
 
     public void Dispose()

@@ -73,7 +73,11 @@ internal sealed class BackupFiles(Func<Stream[]>? takeInput, Word? keyFile, Canc
     {
         string folder = Path.GetDirectoryName(Path.GetFullPath(file.Path))!, was = file.Head.SincePath ?? "";
         string[] likely = [Path.Combine(folder, Path.GetFileName(was)), was];
-        foreach (string path in likely.Concat(Directory.EnumerateFiles(folder)))
+        IEnumerable<string> folders = File.Exists(file.Path)
+            && File.ResolveLinkTarget(Path.GetFullPath(file.Path), returnFinalTarget: true) is { Exists: true } target
+            ? [folder, Path.GetDirectoryName(target.FullName)!]
+            : [folder];
+        foreach (string path in likely.Concat(folders.SelectMany(Directory.EnumerateFiles)))
             if (await IdOfAsync(path) == file.Head.Since) return path;
         throw new ShellException("FileNotFound", $"'{file.Path}' holds only the changes since '{was}' "
             + $"(id={file.Head.Since:N}), which is missing or damaged; put that backup into the same folder");

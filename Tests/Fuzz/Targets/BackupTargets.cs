@@ -96,11 +96,13 @@ internal sealed class BackupTextTarget : FuzzTarget
             "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00",
             "2026-03-01T14:30:00+02:00", Convert.ToBase64String(new byte[32]), new string('a', 64),
             $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak",
+            $"a/20260301T143000.000Z-019caa00000081{new string('0', 18)}-since-{Guid.Empty:N}.bak",
         }.Select(Encoding.UTF8.GetBytes),
         BackupRecords.Restore.Encode(new RestoreRecord(Guid.Empty, 7, HasEnded: false)).ToArray(),
         BackupRecords.Schedule.Encode(new ScheduleRecord(Guid.Empty)
         {
             Failure = new BackupFailure("BadKey", "why", 2),
+            NotRemoved = new RefusedRemoval(3, "why"),
             Chains = [new ChainSummary(default, default, 1, 2)],
         }).ToArray(),
         new ChangeSummary(9, 1, 2, [KeyRange.Between("a", "b")]).Encode(),

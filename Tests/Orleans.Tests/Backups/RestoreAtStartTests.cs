@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -103,29 +103,42 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
             () => host.Get<IOptions<OrleansRaftSiloOptions>>().Value).Message);
     }
 
-    [S3Fact]
-    public async Task Backups_go_to_S3_and_come_back_and_a_missing_bucket_degrades_only_the_health()
+    /// <summary>Kubernetes links each name to <c>..data/NAME</c>, and <c>..data</c> to a hidden folder.</summary>
+    [UnixFact]
+    public async Task Backups_and_their_key_are_reached_through_links_as_on_a_Kubernetes_volume()
     {
-        using var server = new S3Server();
-        await server.ReadyAsync();
-        IHost first = await _silos.StartAsync("first", options =>
-            (options.Backup.To, options.Backup.Every) = (server.PlaceOf("app", "missing"), TimeSpan.FromSeconds(1)));
-        // The full backup needs several parts.
-        byte[] value = RandomNumberGenerator.GetBytes(900_000);
-        for (int i = 0; i < 12; i++) await first.Get<IKeyValueStore>().PutAsync(new[] { (byte)i }, value);
-        await first.ReachAsync(HealthStatus.Degraded);
-        Assert.Contains("s3://missing/app failed", first.Get<OrleansRaftHealth>().WhyNotBackedUp);
-        await _silos.StopAsync(first);
-
-        first = await StartAsync("first", server.PlaceOf("app"));
+        string volume = _silos.DirectoryOf("volume"), key = Path.Combine(volume, "key");
+        string data = Directory.CreateDirectory(Path.Combine(volume, "..2030_01_01")).FullName;
+        Directory.CreateSymbolicLink(Path.Combine(volume, "..data"), "..2030_01_01");
+        await File.WriteAllTextAsync(Path.Combine(data, "key"), new string('a', 64));
+        File.CreateSymbolicLink(key, "..data/key");
+        IHost first = await StartAsync(
+            "first", Directory.CreateSymbolicLink(_silos.DirectoryOf("link"), Place).FullName, key);
         await WaitForBackupAsync(first);
         await first.Get<IKeyValueStore>().PutAsync("a", "1");
-        Assert.False((await WaitForBackupAsync(first)).IsFull);
+        await WaitForBackupAsync(first);
         await _silos.StopAsync(first);
+        string[] files =
+            [.. Directory.GetFiles(Place, "*.bak", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+        foreach (string file in files)
+        {
+            string name = Path.GetFileName(file);
+            File.Copy(file, Path.Combine(data, name));
+            File.CreateSymbolicLink(Path.Combine(volume, name), $"..data/{name}");
+        }
+        // The backups that this one builds on are beside its target.
+        string latest = File.CreateSymbolicLink(_silos.DirectoryOf("latest.bak"), files[^1]).FullName;
 
-        IKeyValueStore restored = (await StartAsync("second", server.PlaceOf("app"))).Get<IKeyValueStore>();
-        Assert.Equal("1", (await restored.ReadAsync("a"))?.Text);
-        Assert.Equal(value, (await restored.GetAsync(new byte[] { 11 }))?.ToArray());
+        foreach ((int number, string source) in new[] { volume, latest }.Index())
+        {
+            IHost restored = await _silos.StartAsync(
+                $"restored-{number}", options => (options.RestoreFrom, options.Backup.KeyFile) = (source, key));
+            Assert.Equal("1", (await restored.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+        }
+        // A link to nothing is not passed over for an older backup.
+        File.Delete(Path.Combine(data, Path.GetFileName(files[^1])));
+        Assert.Contains(Path.GetFileName(files[^1]),
+            await RefusalAsync(options => (options.RestoreFrom, options.Backup.KeyFile) = (volume, key)));
     }
 
     /// <summary>Waits for a good backup whose moment is after now.</summary>

@@ -5,12 +5,12 @@ using Amazon.S3;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>SeaweedFS on loopback, with one bucket and one user.</summary>
+/// <summary>SeaweedFS on loopback, with one bucket and one user. Use it in an <see cref="OwnNetwork"/>.</summary>
 internal sealed class S3Server : IDisposable
 {
     public const string Bucket = "backups";
 
-    private const string AccessKey = "tester", SecretKey = "a-secret-of-this-test";
+    private const string AccessKey = OwnNetwork.AccessKey, SecretKey = OwnNetwork.SecretKey;
 
     private readonly string _directory = Directory.CreateTempSubdirectory("s3-").FullName;
     private readonly int _port = ReservedPorts.Next();
@@ -18,11 +18,6 @@ internal sealed class S3Server : IDisposable
 
     public S3Server()
     {
-        // The SDK finds its credentials here, so it asks no metadata service.
-        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
-        Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", AccessKey);
-        Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", SecretKey);
-        Environment.SetEnvironmentVariable("AWS_SESSION_TOKEN", null);
         string users = Path.Combine(_directory, "users.json");
         File.WriteAllText(users, $$"""
             {"identities": [{"name": "tester", "actions": ["Admin", "Read", "Write", "List"],
@@ -82,5 +77,6 @@ internal sealed class S3Server : IDisposable
 
 internal sealed class S3FactAttribute : FactAttribute
 {
-    public S3FactAttribute() => Skip = S3Server.Program is null ? "SeaweedFS (weed) is not installed." : null;
+    public S3FactAttribute() =>
+        Skip = S3Server.Program is null ? "SeaweedFS (weed) is not installed." : OwnNetwork.Obstacle;
 }
