@@ -25,11 +25,14 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
     /// <summary>The share of operations that are unique writes. The rest are recorded in histories.</summary>
     private const double UniqueShare = 0.125;
 
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+
     private readonly Tally _tally = new();
     private readonly Pace _historyPace = new(options.OperationsPerSecond * (1 - UniqueShare));
     private readonly Pace _uniquePace = new(options.OperationsPerSecond * UniqueShare);
     private readonly List<string> _failures = [];
     private int _histories;
+    private volatile bool _hasConclusiveHistory;
     private Func<string> _awaited = () => "";
 
     /// <summary>
@@ -68,8 +71,6 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
                 Fail($"the run is not over after {options.Limit.TotalSeconds:F0} s; it waited for {_awaited()}");
         }
         foreach (string complaint in HostLogs.FindComplaints(directory)) Fail(complaint);
-        if (!interrupt.IsCancellationRequested && _tally.Unknown > _tally.Total * MaxUnknownShare)
-            Fail($"{_tally.Unknown} of {_tally.Total} operations have an unknown outcome; the run is inconclusive");
         string[] failures;
         lock (_failures) failures = [.. _failures];
         if (failures.Length == 0) interrupt.ThrowIfCancellationRequested();
@@ -96,6 +97,7 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             await stopFaults.CancelAsync();
             _awaited = () => nemesis.Awaited;
             bool isWhole = await breaking.WaitAsync(end);
+            if (isWhole) await WaitUntilConclusiveAsync(end);
             await stopLoad.CancelAsync();
             if (!isWhole) return;
             _awaited = () => "clients' last calls, and the last history to be checked";
@@ -154,9 +156,21 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             if (missing.Count > 0) missing = [$"fault {string.Join(", ", missing)}", nemesis.Awaited];
             return string.Join("; ", _histories == 0 ? missing.Prepend("a whole history") : missing);
         };
-        var poll = TimeSpan.FromMilliseconds(100);
         while (!HasFailed && (_tally.Elapsed < options.Duration || _histories == 0 || !nemesis.HasDoneAll))
-            await Task.Delay(poll, end);
+            await Task.Delay(Poll, end);
+    }
+
+    /// <summary>
+    /// Lets the load continue without faults until enough operations are decided. A slow machine needs longer to
+    /// recover from each fault, and more calls end with an unknown outcome meanwhile.
+    /// </summary>
+    private async Task WaitUntilConclusiveAsync(CancellationToken end)
+    {
+        _awaited = () => $"enough decided operations; {_tally.Unknown} of {_tally.Total} have an unknown outcome, and "
+            + $"{_tally.Acknowledged} were acknowledged";
+        while (!HasFailed && (!_hasConclusiveHistory || _tally.Acknowledged < options.HistoryOperations
+            || _tally.Unknown > _tally.Total * MaxUnknownShare))
+            await Task.Delay(Poll, end);
     }
 
     /// <summary>
@@ -216,7 +230,8 @@ public sealed class ChaosRun(IChaosHost host, ChaosOptions options, string direc
             File.WriteAllText($"{file}.html", ViolationPicture.Draw(entries, result));
             Fail($"history {number}: {result.Explain()}Picture: {file}.html; full history: {file}.txt");
         }
-        if (FindWeakness(entries) is { } weakness) Fail($"history {number}: {weakness}");
+        if (FindWeakness(entries) is { } weakness) Say($"history {number}: {weakness}");
+        else _hasConclusiveHistory = true;
         Interlocked.Increment(ref _histories);
     }
 

@@ -26,19 +26,19 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     /// minutes to undo faults and read everything back.
     /// </summary>
     public TimeSpan Limit { get; init; } =
-        Duration + TimeSpan.FromMinutes(5)
+        Duration + TimeSpan.FromMinutes(15)
         + TimeSpan.FromSeconds(2 * MostHistoryOperations / OperationsPerSecond);
 
-    /// <summary>The time allowed to inject and undo one fault. A silo may take two minutes to restart.</summary>
-    public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(3);
+    /// <summary>The time allowed to inject and undo one fault. A silo may take three minutes to restart.</summary>
+    public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(6);
 
     /// <summary>The time allowed after a fault for all nodes to become healthy.</summary>
-    public TimeSpan HealLimit { get; init; } = TimeSpan.FromSeconds(90);
+    public TimeSpan HealLimit { get; init; } = TimeSpan.FromMinutes(3);
 
     /// <summary>
     /// The time allowed for running work to end after a failed check or an interruption. A call may take one minute.
     /// </summary>
-    public TimeSpan EndLimit { get; init; } = TimeSpan.FromSeconds(90);
+    public TimeSpan EndLimit { get; init; } = TimeSpan.FromMinutes(3);
 
     public static int AllClients(int clients) => clients + Writers;
 }

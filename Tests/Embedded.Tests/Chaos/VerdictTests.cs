@@ -55,17 +55,29 @@ public sealed class VerdictTests : IDisposable
     }
 
     [Fact]
-    public async Task A_history_whose_outcomes_are_too_often_unknown_is_found()
+    public async Task A_run_with_many_unknown_outcomes_continues_until_enough_operations_are_decided()
     {
         // Every third write of the first history reports an unknown outcome. Three in five operations are writes.
         ChaosResult result = await RunAsync(new FakeHost
         {
             Hides = (key, number) => number % 3 == 0 && key.Contains("h1-", StringComparison.Ordinal),
         });
-        Assert.Contains(result.Failures, failure =>
-            failure.StartsWith("history 1: ", StringComparison.Ordinal)
-            && failure.EndsWith("unknown outcome, more than 10 %; it says too little", StringComparison.Ordinal));
-        Assert.DoesNotContain(result.Failures, failure => failure.Contains("history 2", StringComparison.Ordinal));
+        Assert.Empty(result.Failures);
+        Assert.True(result.Histories > 1);
+        Assert.InRange(result.Tally.Unknown, ChaosOptions.MostHistoryOperations / 10, result.Tally.Total / 10);
+    }
+
+    [Fact]
+    public async Task A_run_whose_outcomes_stay_unknown_never_passes()
+    {
+        using var interrupt = new CancellationTokenSource();
+        var host = new FakeHost { Hides = (_, number) => number % 3 == 0 };
+        var options = new ChaosOptions(TimeSpan.Zero, Seed: 1, Clients: 8, OperationsPerSecond: 10_000, Kinds: []);
+        var run = new ChaosRun(host, options, _directory, line =>
+        {
+            if (line.Contains("history 3: ", StringComparison.Ordinal)) interrupt.Cancel();
+        });
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run.RunAsync(interrupt.Token));
     }
 
     [Theory]
