@@ -5,7 +5,7 @@ namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Tests the shell with the embedded host and real files.</summary>
 public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
-    : ShellContract, IClassFixture<SharedEmbeddedCluster>
+    : ShellFaultContract, IClassFixture<SharedEmbeddedCluster>
 {
     protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();
 

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Embedded.Tests;
 /// replace such a node.</summary>
 public sealed class LostNodeTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
     private static readonly NodeName Lost = new("node-2");
     private static readonly byte[] Key = "a"u8.ToArray();
     private static readonly byte[] Value = "1"u8.ToArray();

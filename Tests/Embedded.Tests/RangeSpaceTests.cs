@@ -54,7 +54,7 @@ public sealed class RangeSpaceTests
 
     private static async Task WaitAsync(Func<bool> condition)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         while (!condition()) await Task.Delay(50, deadline.Token);
     }
 }

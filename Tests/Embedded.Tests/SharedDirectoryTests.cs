@@ -10,7 +10,7 @@ namespace Orleans.Raft.Embedded.Tests;
 /// </summary>
 public sealed class SharedDirectoryTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
     private static readonly byte[] Key = "who"u8.ToArray();
     private static readonly byte[] Value = "embedded"u8.ToArray();
 

@@ -54,9 +54,11 @@ public sealed class GrainTimerTests : IAsyncLifetime, IObserver<GrainTimerEvents
         });
 
         long asleep = TicksOf(Silent);
-        await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
-        // The group is awake for about a second, in which each of its three replicas gets eight to ten ticks.
-        await RaftTestCluster.WaitAsync("a group that wakes is ticked again", () => TicksOf(Silent) >= asleep + 15);
+        await RaftTestCluster.WaitAsync("a group that wakes is ticked again", async () =>
+        {
+            await _cluster.Store.PutAsync("~k"u8.ToArray(), "v"u8.ToArray());
+            return TicksOf(Silent) >= asleep + 15;
+        });
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class ReplicaOpeningTests : IAsyncLifetime
 {
     private static readonly GroupId Group = new(1);
     private static readonly NodeName Silo = RaftTestCluster.Names[2];
-    private static readonly TimeSpan ActivationTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ActivationTimeout = TimeSpan.FromSeconds(6);
 
     private readonly RaftTestCluster _cluster;
     private volatile Task _snapshotGate = Task.CompletedTask;

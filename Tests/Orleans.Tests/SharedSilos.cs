@@ -11,10 +11,10 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class SharedSilos : IDisposable
 {
     /// <summary>
-    /// How long a stopping silo may wait for others to take over its leadership. <see cref="StopTogetherTests"/>
-    /// needs this long limit to tell a silo that waits from one that does not.
+    /// How long a stopping silo may wait for others to take over its leadership. It exceeds the deadline of a stop
+    /// in these tests, so a silo that waits in vain fails <see cref="StopTogetherTests"/> on a machine of any speed.
     /// </summary>
-    public static readonly TimeSpan StopWithin = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan StopWithin = TimeSpan.FromMinutes(10);
 
     private readonly SiloCluster _silos;
 

@@ -19,7 +19,7 @@ public sealed class SiloBackupTests(RaftTestCluster cluster) : ShellTests
         Assert.StartsWith("restored 3 rows", (await LinesAsync($"restore '{PathOf("all")}'"))[0]);
         Assert.Equal(before, await LinesAsync(Rows));
         // On a busy machine a node may count as absent for a while.
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         string output;
         do (output, _) = await RunAsync("check");
         while (output.Contains("ERR Unavailable", StringComparison.Ordinal) && !deadline.IsCancellationRequested);

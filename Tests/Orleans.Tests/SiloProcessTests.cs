@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Client;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -147,7 +148,7 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     [Fact]
-    public async Task The_tool_works_through_a_tunnel_with_the_gateways_port_and_gives_up_on_any_other()
+    public async Task The_tool_gives_up_on_a_tunnel_with_another_port_and_on_another_cluster()
     {
         using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));
         Assert.Equal("ready silo-1", await silo.ReadLineAsync());
@@ -160,9 +161,14 @@ public sealed class SiloProcessTests : IDisposable
         (exitCode, _, errors) = await KvAsync("--cluster-id", "shop", "--connect-within", "3600", "get", "a");
         Assert.Equal(2, exitCode);
         Assert.Matches("belongs to cluster 'orleans-raft', not to 'shop'.* --cluster-id orleans-raft", OneLine(errors));
+    }
 
-        // Other systems may have only one loopback address.
-        if (!OperatingSystem.IsLinux()) return;
+    /// <summary>Other systems may have only one loopback address.</summary>
+    [LinuxFact]
+    public async Task The_tool_works_through_a_tunnel_with_the_gateways_port()
+    {
+        using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));
+        Assert.Equal("ready silo-1", await silo.ReadLineAsync());
         await using var same = new ForwardedPort($"127.0.0.2:{_gatewayPort}", _gatewayPort);
         Assert.Equal((0, "(nil)\n", ""),
             await ProgramProcess.RunAsync("Client", "--gateways", same.Entrance, "--connect-within", "3600", "get", "a"));

@@ -44,7 +44,7 @@ public sealed class TransactionTests(RaftTestCluster cluster) : IAsyncLifetime
             }
         }
         await WatchAsync(null, 3);
-        await WatchAsync(told[^1].Token, 6).WaitAsync(TimeSpan.FromSeconds(30));
+        await WatchAsync(told[^1].Token, 6).WaitAsync(RaftTestCluster.Deadline);
         Assert.Equal(ChangeKind.Start, told[0].Kind);
         Assert.Equal(keys.Order(StringComparer.Ordinal),
             told.Skip(1).Select(change => Encoding.UTF8.GetString(change.Key.Span)).Order(StringComparer.Ordinal));

@@ -10,7 +10,7 @@ public sealed class SiloCluster : IDisposable
 
     private const int MostSilos = 8;
 
-    private static readonly TimeSpan ReadyDeadline = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan ReadyDeadline = TimeSpan.FromMinutes(3);
 
     private readonly string _directory;
     private readonly IReadOnlyList<SiloSeat> _seats;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.Versioning;
 using System.Text;
 using Orleans.Raft.Testing;
 
@@ -11,10 +12,10 @@ public sealed class ExportTargetTests : ShellTests
 
     private readonly FakeCluster _cluster = new();
 
-    [Fact]
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_can_read_a_new_file_and_an_old_one_keeps_its_mode()
     {
-        if (OperatingSystem.IsWindows()) return; // Windows has no file modes.
         await RunAsync("put a 1", $"export {PathOf("new")}");
         Assert.Equal(OwnerOnly, File.GetUnixFileMode(PathOf("new")));
 
@@ -52,12 +53,11 @@ public sealed class ExportTargetTests : ShellTests
         Assert.Equal(("b", "a"), (new FileInfo(PathOf("a")).LinkTarget, new FileInfo(PathOf("b")).LinkTarget));
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("pipe")]
     [InlineData("link")]
     public async Task Rows_can_be_exported_to_a_pipe_and_imported_from_one(string name)
     {
-        if (!OperatingSystem.IsLinux()) return;
         using (Process made = Process.Start("mkfifo", [PathOf("pipe")])) await made.WaitForExitAsync();
         File.CreateSymbolicLink(PathOf("link"), "pipe");
         Task<string> reader = Task.Run(() => File.ReadAllText(PathOf("pipe")));

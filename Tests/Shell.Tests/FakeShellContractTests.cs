@@ -2,7 +2,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Shell.Tests;
 
-public sealed class FakeShellContractTests : ShellContract
+public sealed class FakeShellContractTests : ShellFaultContract
 {
     protected override Task<ShellHost> StartHostAsync()
     {

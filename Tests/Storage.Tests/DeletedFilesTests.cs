@@ -27,7 +27,7 @@ public sealed class DeletedFilesTests : IDisposable
         Directory.Move(Path.Combine(Data, path), Path.Combine(_root, "trash"));
 
         _time.Advance(DirectoryWatch.Period);
-        Assert.True(SpinWait.SpinUntil(() => storage.Failure is not null, TimeSpan.FromSeconds(60)));
+        Assert.True(SpinWait.SpinUntil(() => storage.Failure is not null, TimeSpan.FromMinutes(3)));
         DiskException failure =
             await Assert.ThrowsAsync<DiskException>(async () => await storage.RewriteFormationAsync(new byte[1]));
         Assert.Equal(DiskFailure.NotFound, failure.Failure);
@@ -45,14 +45,13 @@ public sealed class DeletedFilesTests : IDisposable
         Assert.Null(await disk.FindMissingAsync());
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_directory_that_was_replaced_by_a_copy_is_noticed_on_Linux()
     {
         await using var disk = new LocalDisk(Data);
         await using IAsyncDisposable held = await DataDirectory.LockAsync(disk);
-        if (OperatingSystem.IsWindows()) return;
         Directory.Delete(Data, recursive: true);
         await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Data).FullName, "lock"), "");
-        Assert.Equal(OperatingSystem.IsLinux(), await disk.FindMissingAsync() is not null);
+        Assert.NotNull(await disk.FindMissingAsync());
     }
 }

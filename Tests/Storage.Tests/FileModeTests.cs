@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;
@@ -15,10 +16,10 @@ public sealed class FileModeTests : IDisposable
 
     public void Dispose() => Directory.Delete(_scratch, recursive: true);
 
-    [Fact]
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task New_files_and_directories_are_readable_only_by_their_owner()
     {
-        if (OperatingSystem.IsWindows()) return;
         await UseAsync();
         string[] files = Directory.GetFiles(Data, "*", SearchOption.AllDirectories);
         Assert.True(files.Length >= 5, string.Join(' ', files)); // Lock, identity, two segments, a snapshot.
@@ -27,10 +28,10 @@ public sealed class FileModeTests : IDisposable
             Assert.Equal((directory, OwnersDirectory), (directory, File.GetUnixFileMode(directory)));
     }
 
-    [Fact]
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public async Task An_existing_store_keeps_its_file_modes_and_opens()
     {
-        if (OperatingSystem.IsWindows()) return;
         await UseAsync();
         string[] files = Directory.GetFiles(Data, "*", SearchOption.AllDirectories);
         string[] directories = [Data, .. Directory.GetDirectories(Data, "*", SearchOption.AllDirectories)];

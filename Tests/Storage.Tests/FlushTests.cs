@@ -58,10 +58,9 @@ public sealed class FlushTests
     }
 
     /// <summary>Linux answers a flush of <c>/dev/null</c> with EINVAL.</summary>
-    [Fact]
+    [LinuxFact]
     public async Task A_file_that_cannot_be_flushed_is_never_durable()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var disk = new LocalDisk("/dev");
         await using IDiskFile file = await disk.OpenAsync("null", create: false);
         DiskException first = await Assert.ThrowsAsync<DiskException>(async () => await file.FlushAsync());

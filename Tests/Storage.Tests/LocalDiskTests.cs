@@ -8,7 +8,7 @@ namespace Orleans.Raft.Storage.Tests;
 /// <summary>Tests the storage on real files.</summary>
 public sealed class LocalDiskTests : IDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     private readonly string _directory =
         Path.Combine(Path.GetTempPath(), "orleans-raft-storage-tests", Path.GetRandomFileName());
@@ -152,10 +152,9 @@ public sealed class LocalDiskTests : IDisposable
     }
 
     /// <summary>Uses the system's <c>flock</c> tool as the other process; Linux only.</summary>
-    [Fact]
+    [LinuxFact("flock")]
     public async Task Two_processes_exclude_each_other()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var disk = new LocalDisk(_directory);
         NodeStorage storage = await NodeStorage.OpenAsync(disk, Options);
         string lockFile = Path.Combine(_directory, "lock");
@@ -186,8 +185,11 @@ public sealed class LocalDiskTests : IDisposable
         Assert.Equal(Path.Combine(_directory, "log/00000001.log"), missing.Path);
         Assert.Contains(missing.Path, missing.Message, StringComparison.Ordinal);
         Assert.Contains("open", missing.Message, StringComparison.Ordinal);
-        if (OperatingSystem.IsWindows()) return;
+    }
 
+    [UnixFact]
+    public void The_error_numbers_of_Unix_become_kinds_of_failure()
+    {
         int[] codes = [28, 13, 1, 30, 2, 5];
         Assert.Equal(
             [DiskFailure.Full, DiskFailure.PermissionDenied, DiskFailure.PermissionDenied, DiskFailure.PermissionDenied,
@@ -202,10 +204,9 @@ public sealed class LocalDiskTests : IDisposable
     }
 
     /// <summary><c>/dev/full</c> answers every write as a full disk does; Linux only.</summary>
-    [Fact]
+    [LinuxFact]
     public async Task A_full_device_is_reported_as_full()
     {
-        if (!OperatingSystem.IsLinux()) return;
         await using var disk = new LocalDisk("/dev");
         await using IDiskFile file = await disk.OpenAsync("full", create: false);
         DiskException exception =

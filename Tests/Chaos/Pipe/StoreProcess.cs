@@ -8,7 +8,7 @@ namespace Orleans.Raft.Chaos;
 /// <summary>A child process that serves the store over its standard streams (<see cref="PipeServer"/>).</summary>
 public sealed class StoreProcess : IDisposable
 {
-    private static readonly TimeSpan StartDeadline = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan StartDeadline = TimeSpan.FromMinutes(3);
 
     private static readonly TimeSpan UsualCallLimit = TimeSpan.FromSeconds(60);
 

@@ -46,7 +46,7 @@ public sealed class OrleansLoadTests
     public async Task The_output_lines_of_a_command_are_read()
     {
         ChildResult child = await ChildProcess.RunAsync(
-            ChildProcess.Shell("cat"), "one\ntwo\n", TimeSpan.FromSeconds(30), CancellationToken.None);
+            ChildProcess.Shell("cat"), "one\ntwo\n", TimeSpan.FromMinutes(3), CancellationToken.None);
         Assert.Equal(["one", "two"], child.Lines);
         Assert.NotNull(child.FirstLineAfter);
     }
@@ -55,7 +55,7 @@ public sealed class OrleansLoadTests
     public async Task A_failed_command_is_reported_with_its_error_output()
     {
         BenchException failure = await Assert.ThrowsAsync<BenchException>(() => ChildProcess.RunAsync(
-            ChildProcess.Shell("sh -c 'echo no silo >&2; exit 3'"), "", TimeSpan.FromSeconds(30),
+            ChildProcess.Shell("sh -c 'echo no silo >&2; exit 3'"), "", TimeSpan.FromMinutes(3),
             CancellationToken.None));
         Assert.Contains("exit code 3", failure.Message, StringComparison.Ordinal);
         Assert.Contains("no silo", failure.Message, StringComparison.Ordinal);

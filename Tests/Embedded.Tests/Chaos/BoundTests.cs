@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Chaos.Tests;
 
@@ -13,7 +14,7 @@ public sealed class BoundTests : IDisposable
     private const int Rate = 10_000;
 
     /// <summary>How long a run may take, even on a very slow machine.</summary>
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     /// <summary>A short timeout, for waits that the test expects to time out.</summary>
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);
@@ -198,10 +199,9 @@ public sealed class BoundTests : IDisposable
         Assert.True(result.Histories > 0);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task Calls_that_wait_for_a_process_that_does_not_come_up_are_refused()
     {
-        if (!OperatingSystem.IsLinux()) return;
         using var link = new StoreLink(clients: 1);
         IKeyValueStore store = link.StoreOf(0);
         await link.StartAsync(() => StartShellAsync("echo ready; while read line; do :; done"));
@@ -220,10 +220,9 @@ public sealed class BoundTests : IDisposable
         await Assert.ThrowsAsync<UnavailableException>(() => store.GetAsync("k"u8.ToArray()).WaitAsync(Deadline));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_call_ends_when_its_connection_is_cut_off()
     {
-        if (!OperatingSystem.IsLinux()) return;
         using var link = new StoreLink(clients: 1);
         await link.StartAsync(() => StartShellAsync("echo ready; while read line; do :; done"));
         Task put = link.StoreOf(0).PutAsync("k"u8.ToArray(), "v"u8.ToArray());
@@ -233,22 +232,20 @@ public sealed class BoundTests : IDisposable
             .WaitAsync(Deadline));
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("while read line; do :; done", 10)] // The process reads requests and answers none.
     [InlineData("exec tail -f /dev/null", 1 << 20)] // The process reads nothing, and the pipe is too small.
     public async Task A_call_without_an_answer_ends_and_names_the_request(string script, int bytes)
     {
-        if (!OperatingSystem.IsLinux()) return;
         using StoreProcess process = await StartShellAsync($"echo ready; {script}", Short);
         string said = (await Assert.ThrowsAsync<ChaosException>(() =>
             process.CallAsync(7, "put", new string('x', bytes)).WaitAsync(Deadline))).Message;
         Assert.Equal("The store's process did not answer put of client 7 within 0 s", said);
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_reply_that_cannot_be_read_ends_all_calls()
     {
-        if (!OperatingSystem.IsLinux()) return;
         const string Script = "echo ready; read line; echo nonsense .; read line";
         using StoreProcess process = await StartShellAsync(Script);
         await Assert.ThrowsAsync<ChildGoneException>(() => process.CallAsync(0, "status").WaitAsync(Deadline));

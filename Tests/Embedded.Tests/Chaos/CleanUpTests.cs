@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Chaos.Tests;
 
@@ -20,12 +21,11 @@ public sealed class CleanUpTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("INT")]
     [InlineData("TERM")]
     public async Task An_interrupted_run_ends_its_processes_and_says_so(string signal)
     {
-        if (!OperatingSystem.IsLinux()) return;
         Process run = StartRun("kill");
         await ReadUntilAsync(run, "started");
         // A process that a shell started in the background ignores INT, and so do its children.
@@ -40,10 +40,9 @@ public sealed class CleanUpTests : IDisposable
     /// <summary>
     /// The interruption arrives while a new store process is starting, before the chaos run has recorded that process.
     /// </summary>
-    [Fact]
+    [LinuxFact]
     public async Task A_run_that_is_interrupted_while_it_starts_the_store_again_leaves_nothing_behind()
     {
-        if (!OperatingSystem.IsLinux()) return;
         Process run = StartRun("kill", temporary: true);
         await ReadUntilAsync(run, "started");
         HashSet<int> before = [.. ProcessesOfTheRun().Select(process => process.Id)];
@@ -58,10 +57,9 @@ public sealed class CleanUpTests : IDisposable
         Assert.Empty(Directory.EnumerateDirectories(_directory, "chaos-*"));
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task A_stopped_process_ends_when_its_run_is_killed()
     {
-        if (!OperatingSystem.IsLinux()) return;
         Process run = StartRun("stop");
         await ReadUntilAsync(run, "stop: the whole process");
         run.Kill();
@@ -74,16 +72,12 @@ public sealed class CleanUpTests : IDisposable
         }
     }
 
-    [Fact]
+    [SmallDiskFact]
     public void A_full_small_disk_has_room_again_when_it_is_freed()
     {
         string mounted = Directory.CreateDirectory(Path.Combine(_directory, "small")).FullName;
         using SmallDisk? disk = SmallDisk.TryMount(mounted, 4 << 20, out string? reason);
-        if (disk is null)
-        {
-            Assert.NotEmpty(reason!);
-            return;
-        }
+        Assert.True(disk is not null, reason);
         Assert.Equal(0, WriteInside(disk, mounted));
         disk.Fill();
         Assert.NotEqual(0, WriteInside(disk, mounted));
@@ -115,10 +109,9 @@ public sealed class CleanUpTests : IDisposable
     public void The_small_disk_is_no_larger_than_its_run_needs(int seconds, double rate, int mebibytes) =>
         Assert.Equal(mebibytes, (SmallDiskFault.DiskBytes(TimeSpan.FromSeconds(seconds), rate) >> 20) + 1);
 
-    [Fact]
+    [LinuxFact]
     public async Task A_stopped_process_goes_on_when_it_is_continued()
     {
-        if (!OperatingSystem.IsLinux()) return;
         using Process cat = Process.Start(new ProcessStartInfo("cat")
         {
             RedirectStandardInput = true,
@@ -132,10 +125,9 @@ public sealed class CleanUpTests : IDisposable
         cat.WaitForExit();
     }
 
-    [Fact]
+    [LinuxFact]
     public async Task Stopping_a_process_that_has_ended_fails_at_once()
     {
-        if (!OperatingSystem.IsLinux()) return;
         using Process ended = Process.Start("true");
         ended.WaitForExit();
         Task stopping = Task.Run(() => PausedProcess.Stop(ended.Id).Dispose());
@@ -214,6 +206,17 @@ public sealed class CleanUpTests : IDisposable
         {
             Assert.True(watch.Elapsed < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
             await Task.Delay(Poll);
+        }
+    }
+
+    private sealed class SmallDiskFactAttribute : FactAttribute
+    {
+        public SmallDiskFactAttribute()
+        {
+            DirectoryInfo folder = Directory.CreateTempSubdirectory("small-disk-");
+            SmallDisk.TryMount(folder.FullName, 1 << 20, out string? reason)?.Dispose();
+            folder.Delete(recursive: true);
+            if (reason is not null) Skip = $"A small disk cannot be mounted on this machine: {reason}";
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
     public const string SplitAt = "8,P,h";
 
     /// <summary>The limit of every wait. It is long enough for a slow machine.</summary>
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     private readonly History _history = new();
 

@@ -10,10 +10,9 @@ public sealed class StoreClockTests
     /// <summary>
     /// The reference is Linux's <c>/proc/uptime</c>, which includes time spent suspended and has a resolution of 10 ms.
     /// </summary>
-    [Fact]
+    [LinuxFact]
     public void The_clock_shows_the_time_since_boot_including_sleep()
     {
-        if (!OperatingSystem.IsLinux()) return;
         double before = ReadUptime();
         double shown = StoreClock.Instance.GetElapsedTime(0).TotalSeconds;
         double after = ReadUptime();

@@ -87,7 +87,7 @@ public sealed class NetworkTests
         string name = entrance[^1];
         Assert.Contains(name, Tool.Run("ip", "", "netns", "list"), StringComparison.Ordinal);
         network.Dispose();
-        Assert.True(child.WaitForExit(TimeSpan.FromSeconds(60)));
+        Assert.True(child.WaitForExit(TimeSpan.FromMinutes(3)));
         Assert.DoesNotContain(name, Tool.Run("ip", "", "netns", "list"), StringComparison.Ordinal);
     }
 

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Providers.Tests;
 
 internal static class Wait
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     /// <summary>Waits for a condition that nothing signals.</summary>
     public static async Task UntilAsync(

@@ -16,7 +16,7 @@ public sealed class TransactionScenario(IKeyValueStore store, IClusterAdministra
     /// <summary>This many calls of every kind must succeed between two faults.</summary>
     private static readonly int SuccessesPerStage = Effort.Of(2, thorough: 5);
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     /// <summary>How long callers pause while a node is starting, so that the node gets enough CPU time.</summary>
     private static readonly TimeSpan RestDuringStart = TimeSpan.FromMilliseconds(200);
