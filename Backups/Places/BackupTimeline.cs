@@ -43,10 +43,10 @@ internal sealed class BackupTimeline(IReadOnlyList<StoredBackup> all, DateTimeOf
 
     private bool IsLate(StoredBackup backup) => DateOf(backup) > time;
 
-    private bool IsInFuture(StoredBackup backup) => backup.Moment - _horizon > Tolerance;
+    private bool IsInFuture(StoredBackup backup) => backup.Moment > _horizon;
 
     /// <summary>The time of the file stands in for a date in the future; null if that is in the future too.</summary>
     private DateTimeOffset? DateOf(StoredBackup backup) => !IsInFuture(backup) ? backup.Moment
-        : backup.File.Written - _horizon <= Tolerance ? backup.File.Written
+        : backup.File.Written <= _horizon ? backup.File.Written
         : null;
 }

@@ -39,6 +39,7 @@ public sealed class BackupClockTests
     [InlineData(new[] { 1, Month, 3, 4 }, 4.5, 4.5, 4)]
     [InlineData(new[] { 1, Month, 3, 4 }, 3.5, 9, 3)]
     [InlineData(new[] { 1, 2, Month, Month + 1 }, 4.5, 4.51, 4)]
+    [InlineData(new[] { 1, 2, 3.01 }, 3, 3, 3)]
     [InlineData(new[] { 1, 2, Month, Month + 1 }, 1.5, 9, 1)]
     [InlineData(new[] { 1, 2, 3, -Month, 5 }, 2.5, 9, 2)]
     [InlineData(new[] { 1, 2, -Month }, 3.5, 3.5, 3)]
