@@ -129,7 +129,7 @@ public sealed class ClusterTests : IAsyncLifetime
     {
         EmbeddedCluster cluster = await _temporary.StartAsync(o => o with { Groups = 1 });
         await cluster.Client.PutAsync(Bytes("a"), Bytes("old"));
-        NodeName leader = (await cluster.GetStatusAsync()).Groups[0].Leader!.Value;
+        NodeName leader = (await _temporary.StatusWithLeadersAsync()).Groups[0].Leader!.Value;
         await cluster.IsolateAsync(leader);
         await cluster.Client.PutAsync(Bytes("a"), Bytes("new"));
         Assert.Equal("new", await GetAsync(cluster, "a"));

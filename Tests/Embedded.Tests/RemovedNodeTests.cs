@@ -22,10 +22,9 @@ public sealed class RemovedNodeTests : IAsyncLifetime
         await cluster.KillAsync(Removed);
         await _temporary.StopAsync();
         Directory.Delete(Path.Combine(_temporary.Directory, Removed.Value), recursive: true);
-        cluster = await _temporary.StartAsync(o => o with { Nodes = 4 });
-        ClusterStatus status = await cluster.GetStatusAsync();
+        await _temporary.StartAsync(o => o with { Nodes = 4 });
+        ClusterStatus status = await _temporary.StatusWithLeadersAsync();
         Assert.False(Assert.Single(status.Nodes, node => node.Node == Removed).IsUp);
-        Assert.All(status.Groups, group => Assert.NotNull(group.Leader));
     }
 
     [Fact]

@@ -45,6 +45,19 @@ internal sealed class TemporaryCluster : IAsyncDisposable
         return Host;
     }
 
+    /// <summary>A status in which every group has a leader. On a slow machine, an election can begin at any time.
+    /// </summary>
+    public async Task<ClusterStatus> StatusWithLeadersAsync()
+    {
+        using var deadline = new CancellationTokenSource(3 * Patience);
+        while (true)
+        {
+            await Cluster.WaitForLeadersAsync(deadline.Token);
+            ClusterStatus status = await Cluster.GetStatusAsync(deadline.Token);
+            if (status.Groups.All(group => group.Leader is not null)) return status;
+        }
+    }
+
     public async Task StopAsync()
     {
         if (_cluster is not null) await _cluster.DisposeAsync();

@@ -82,7 +82,7 @@ public sealed class FailureTests(SharedFailingCluster shared, ITestOutputHelper 
     {
         await PutAllAsync("before");
         var group = new GroupId(1);
-        NodeName silo = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
+        NodeName silo = await _cluster.LeaderOfFirstGroupAsync();
         StoreNode store = _cluster.NodeOf(silo).Store!;
         Replica first = store.Find(group)!;
         Dictionary<GroupId, int> activations = ActivationsOf(silo);

@@ -163,6 +163,15 @@ public sealed class RaftTestCluster : IAsyncLifetime
     public static Task<TimeSpan> WaitAsync(string what, Func<bool> condition) =>
         WaitAsync(what, () => Task.FromResult(condition()));
 
+    /// <summary>Waits if there is none: on a slow machine, an election can begin at any time.</summary>
+    public async Task<NodeName> LeaderOfFirstGroupAsync()
+    {
+        NodeName? leader = null;
+        await WaitAsync("the first group has a leader",
+            async () => (leader = (await Administration.GetStatusAsync()).Groups[0].Leader) is not null);
+        return leader!.Value;
+    }
+
     private InProcessSiloHandle HandleOf(NodeName silo) => _restarted.GetValueOrDefault(silo)
         ?? Cluster.Silos.First(s => s.Name == silo.Value);
 

@@ -38,7 +38,14 @@ public sealed partial class TelemetryTests
         {
             await cluster.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
             await cluster.Store.GetAsync("a"u8.ToArray());
-            listener.RecordObservableInstruments();
+            // Each of the three silos has a replica of four groups and of the meta group. Silos of other tests may
+            // count, too.
+            await RaftTestCluster.WaitAsync("the gauges show 15 replicas and 5 leaders", () =>
+            {
+                sums["raft.replicas"] = sums["raft.led_groups"] = 0;
+                listener.RecordObservableInstruments();
+                return sums["raft.replicas"] >= 15 && sums["raft.led_groups"] >= 5;
+            });
         }
         finally
         {
@@ -55,10 +62,6 @@ public sealed partial class TelemetryTests
             "raft.request_duration_seconds",
         ];
         foreach (string name in moved) Assert.True(sums.GetValueOrDefault(name) > 0, $"{name} is 0");
-        // Each of the three silos has a replica of four groups and of the meta group. Silos of earlier tests may count,
-        // too.
-        Assert.True(sums["raft.replicas"] >= 15, $"{sums["raft.replicas"]} replicas");
-        Assert.True(sums["raft.led_groups"] >= 5, $"{sums["raft.led_groups"]} groups led");
 
         void Add(Instrument instrument, double value) =>
             sums.AddOrUpdate(instrument.Name, value, (_, before) => before + value);

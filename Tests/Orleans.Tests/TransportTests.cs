@@ -47,9 +47,9 @@ public sealed class TransportTests : IAsyncLifetime
             return status.Replicas.Where(r => r.Node == slow)
                 .All(r => r.Applied >= status.Groups.First(g => g.Group == r.Group).Commit);
         });
+        await RaftTestCluster.WaitAsync("more than ten frames were seen", () => _watch.Frames > 10);
         Assert.Equal(1, _watch.MostWaiting);
         Assert.Equal(0, _watch.SentAfterHeld);
-        Assert.True(_watch.Frames > 10, $"only {_watch.Frames} frames were seen");
     }
 
     /// <summary>

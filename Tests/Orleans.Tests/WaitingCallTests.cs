@@ -107,7 +107,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
 
     private async Task<(NodeName Leader, HoldingDisk[] Followers)> FindLeaderAndOtherDisksAsync()
     {
-        NodeName leader = (await _cluster.Administration.GetStatusAsync()).Groups[0].Leader!.Value;
+        NodeName leader = await _cluster.LeaderOfFirstGroupAsync();
         return (leader, [.. RaftTestCluster.Names.Where(n => n != leader).Select(n => _disks[n])]);
     }
 

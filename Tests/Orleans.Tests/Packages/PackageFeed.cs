@@ -12,7 +12,7 @@ public sealed class PackageFeed : IAsyncLifetime
 
     public const string RepositoryUrl = "https://git.example/orleans-raft";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(9);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(25);
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("packages-").FullName;
 

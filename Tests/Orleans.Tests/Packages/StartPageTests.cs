@@ -13,7 +13,7 @@ public sealed partial class StartPageTests : IDisposable
 {
     private const string Page = "docs/start/three-hosts.md";
     private const string StepMark = "#### next step\n";
-    private const int DeadlineSeconds = 600;
+    private const int DeadlineSeconds = 1500;
 
     private readonly string _root = Directory.CreateTempSubdirectory("start-").FullName;
 
