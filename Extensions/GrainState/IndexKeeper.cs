@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -115,8 +116,10 @@ internal sealed class IndexKeeper(
             (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
             if (problem is not null) return problem;
             // The guard keeps entries from appearing after the index has been dropped.
-            WritePlan update = new WritePlan().RequireVersion(state.RowKey, version, Reason.Record)
+            WritePlan update = new WritePlan()
                 .RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!, Reason.Guard);
+            if (!rows.Runtime.Faults.Has(FaultPoint.BuildIgnoresVersion))
+                update.RequireVersion(state.RowKey, version, Reason.Record);
             if (!index.Shape.IsUnique) update.Delete(index.MarkKey(state), Reason.IndexEntry);
             if (await ties.AddTo(update).CommitAsync(Store, token) is not { } conflict) break;
             if (conflict.Reason == Reason.Guard)

@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -104,12 +105,18 @@ internal sealed class StateRows
         TiesChange? ties = guard is not null || change.Facts.MayExpire
             ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, token)
             : null;
+        foreach ((StoredIndex index, byte[] entry) in ties?.Claims ?? [])
+        {
+            if (index.Stage == IndexStage.Building)
+                await new UniqueValues(this, address, change).WaitUntilCheckableAsync(index, entry, token);
+        }
         WritePlan? events = change.Events is null ? null : await change.Events.PlanAsync(rowKey, expected.Number, token);
         RecordPlan record = await _planner.PlanRowAsync(rowKey, address, expected, change, stamp, token);
-        if (guard is null) record.Plan.RequireAbsent(address.GuardKeyIn(rowKey), Reason.Guard);
-        else record.Plan.RequireValue(address.GuardKeyIn(rowKey), guard, Reason.Guard);
+        if (guard is not null) record.Plan.RequireValue(address.GuardKeyIn(rowKey), guard, Reason.Guard);
+        else if (!Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard))
+            record.Plan.RequireAbsent(address.GuardKeyIn(rowKey), Reason.Guard);
         ties?.AddTo(record.Plan);
-        record.Plan.Add(events);
+        record.Plan.Add(events).Add(change.Also);
         return new StatePlan(record, ties);
     }
 

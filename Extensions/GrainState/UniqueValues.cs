@@ -1,8 +1,37 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
 namespace Orleans.Raft.Extensions;
 
 /// <summary>Decides whether one change of a state may take the values that it has in unique indexes.</summary>
 internal sealed class UniqueValues(StateRows rows, StateAddress address, StateChange change)
 {
+    /// <summary>Less than the time after which Orleans gives up a grain's call.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>
+    /// Waits until a missing entry proves that a value is free. During a build, a state that the build has not visited
+    /// may have it.
+    /// </summary>
+    /// <exception cref="UnavailableException">The build takes too long.</exception>
+    public async Task WaitUntilCheckableAsync(StoredIndex claimed, byte[] entry, CancellationToken token)
+    {
+        if (change.IsImport || rows.Catalog.Known.IsComplete(claimed.Id)
+            || rows.Runtime.Faults.Has(FaultPoint.ClaimDuringBuild) || await HasHadAsync(claimed, entry, token)) return;
+        DateTimeOffset until = rows.Runtime.Now + LongestWait;
+        while (!(await rows.Catalog.ReadAsync(token)).IsComplete(claimed.Id))
+        {
+            if (rows.Runtime.Now > until)
+            {
+                throw new UnavailableException($"The unique index '{claimed.Shape.Name}' is being built, so it cannot tell "
+                    + $"yet whether the new value of the state {address} is free. Nothing was written. Try again.");
+            }
+            await rows.Runtime.DelayAsync(CheckPeriod, token);
+        }
+    }
+
     /// <summary>Decides about a value that another state has claimed.</summary>
     /// <returns>True if this state has had the value since before the index, so that the build reports it; false if
     /// the value is free again.</returns>

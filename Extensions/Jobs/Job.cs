@@ -12,6 +12,9 @@ internal abstract class Job(string name, TimeSpan pause)
 
     public TimeSpan Pause { get; protected set; } = pause;
 
+    /// <summary>False if this host's settings leave nothing to do.</summary>
+    public virtual bool IsNeeded => true;
+
     /// <summary>Whether the job is done for good.</summary>
     public bool HasEnded { get; protected set; }
 

@@ -10,9 +10,11 @@ namespace Orleans.Raft.Extensions;
 internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, ProviderRuntime runtime,
     IHostApplicationLifetime lifetime, ILogger<JobRunner> logger) : BackgroundService
 {
+    private IEnumerable<Job> Needed => jobs.Where(job => job.IsNeeded);
+
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        foreach (Job job in jobs)
+        foreach (Job job in Needed)
         {
             job.Check();
             board.Add(job);
@@ -27,7 +29,7 @@ internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, P
         await using (lifetime.ApplicationStarted.Register(() => started.TrySetResult()))
         await using (running.Token.Register(() => started.TrySetResult()))
             await started.Task;
-        await Together.AllAsync(jobs.Select(job => runtime.Start(() => RepeatAsync(job, running.Token))));
+        await Together.AllAsync(Needed.Select(job => runtime.Start(() => RepeatAsync(job, running.Token))));
     }
 
     private async Task RepeatAsync(Job job, CancellationToken token)

@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -93,13 +94,20 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
     public async Task<ChunkSet?> FindAsync(byte[] owner, CancellationToken token) =>
         await store.GetAsync(owner, default, token) is { } row ? RecordHead.Decode(owner, row).Chunks : null;
 
-    /// <summary>Removes chunks that have a marker, and that no record uses now or can use later.</summary>
+    /// <summary>Removes chunks that their first record does not use now and cannot use later.</summary>
+    /// <remarks>Without a marker they stay: a write has taken them, and its row may have moved to another key.</remarks>
     public async Task DiscardAsync(ChunkSet chunks, CancellationToken token)
     {
         try
         {
-            await Delete(new WritePlan(), chunks).Delete(chunks.LeaseKey, Reason.Chunks)
-                .Delete(chunks.MarkerKey, Reason.Chunks).CommitAsync(store, token);
+            WritePlan discard = Delete(new WritePlan(), chunks).Delete(chunks.LeaseKey, Reason.Chunks)
+                .Delete(chunks.MarkerKey, Reason.Chunks);
+            if (!_runtime.Faults.Has(FaultPoint.SweepIgnoresMarker))
+            {
+                if (await store.ReadAsync(chunks.MarkerKey, default, token) is not { } marker) return;
+                discard.RequireVersion(chunks.MarkerKey, marker.Version, Reason.Chunks);
+            }
+            await discard.CommitAsync(store, token);
         }
         catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
         {

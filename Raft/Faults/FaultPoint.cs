@@ -610,4 +610,32 @@ internal enum FaultPoint
     /// has finished it.
     /// </summary>
     LoadAfterRestore,
+
+    /// <summary>
+    /// A state's write does not require its guard. Breaks: a ready index has exactly the entries of its states.
+    /// </summary>
+    WriteIgnoresGuard,
+
+    /// <summary>
+    /// A build writes entries regardless of the state's version. Breaks: a ready index has exactly the entries of its
+    /// states.
+    /// </summary>
+    BuildIgnoresVersion,
+
+    /// <summary>
+    /// A write takes a value of a unique index that is still being built. Breaks: no write takes the unique value of
+    /// another state.
+    /// </summary>
+    ClaimDuringBuild,
+
+    /// <summary>
+    /// A state is removed at its deadline, whatever the rule says by then. Breaks: a state expires only by the present
+    /// rule.
+    /// </summary>
+    ExpiryByFormerRule,
+
+    /// <summary>
+    /// The sweep removes chunks whose marker has gone meanwhile. Breaks: a state's chunks live as long as it does.
+    /// </summary>
+    SweepIgnoresMarker,
 }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -11,7 +12,8 @@ internal static class BackupServices
     public static void AddBackups(this IServiceCollection services, Func<IServiceProvider, BackupSettings> settings)
     {
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
-        services.AddHostedService<BackupSchedule>();
+        services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
+        services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.Configure<OrleansRaftOptions>(store => store.WhyHeldBack = SiloRestore.Reason);
     }

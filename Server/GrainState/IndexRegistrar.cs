@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -9,7 +10,7 @@ namespace Orleans.Raft.Server;
 /// A writer first notes its kind's class, and then looks for indexes. A silo first adds its index, and then looks for
 /// kinds. So at least one of the two sees the other.
 /// </remarks>
-internal sealed class IndexRegistrar(SiloStates states)
+internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime lifetime)
 {
     /// <summary>An application can make up a name for each state.</summary>
     private const int MostKinds = 10_000;
@@ -76,32 +77,36 @@ internal sealed class IndexRegistrar(SiloStates states)
     private async Task AddKindAsync(Type stateClass, StateKind kind)
     {
         await states.Classes.NoteAsync(kind, stateClass, default);
-        IndexShape[] ShapesIn(IndexCatalog catalog) =>
-            [.. catalog.Indexes.Select(index => index.Shape).Where(shape => shape.Class == $"{stateClass}")];
-        await BuildFirstPagesAsync(ShapesIn(await Rows.Catalog.ChangeAsync(
-            catalog => ShapesIn(catalog).Aggregate(catalog, (all, shape) => all.Add(shape, [kind.Prefix])), default)));
+        string name = await states.Names.FindAsync(stateClass, default);
+        IndexShape[] shapes = [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Shape)
+            .Where(shape => shape.Class == name).Distinct()];
+        foreach (IndexShape shape in shapes) await new IndexAdder(Rows).AddAsync(shape, [kind.Prefix], creates: false, default);
+        foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 
     private async Task AddIndexesAsync(Type stateClass, LayoutStage stage)
     {
-        IndexShape[] shapes = [.. states.RulesOf(stateClass)!.Shapes];
-        // The first round keeps the index from being empty and ready. The second finds kinds that came meanwhile.
-        for (int round = 0; round < 2; round++)
-        {
-            string[] kinds = await states.Classes.KindsOfAsync(stateClass, default);
-            await Rows.Catalog.ChangeAsync(
-                catalog => shapes.Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
-        }
-        await BuildFirstPagesAsync(shapes);
+        string name = await states.Names.FindAsync(stateClass, default);
+        IndexShape[] shapes = [.. states.RulesOf(stateClass)!.Shapes.Select(shape => shape with { Class = name })];
+        string[] kinds = await states.Classes.KindsOfAsync(stateClass, default);
+        // One change adds all new indexes, so that the guards are written once, and none is ever empty and ready.
+        await Rows.Catalog.ChangeAsync(catalog => shapes.Where(shape => catalog.Find(shape) is null)
+            .Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
+        // More kinds may have come meanwhile.
+        kinds = await states.Classes.KindsOfAsync(stateClass, default);
+        foreach (IndexShape shape in shapes) await new IndexAdder(Rows).AddAsync(shape, kinds, creates: false, default);
+        foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 
-    private async Task BuildFirstPagesAsync(IndexShape[] shapes)
+    /// <summary>
+    /// Builds the first page, and leaves the rest to <see cref="IndexJob"/>. That waits for the host's start, so a start
+    /// that writes states must build a unique index itself.
+    /// </summary>
+    private async Task BeginBuildAsync(IndexShape shape)
     {
-        foreach (IndexShape shape in shapes)
-        {
-            if ((await Rows.Catalog.KeepUpAsync(default)).Find(shape) is { Stage: IndexStage.Building, After: "" } index
-                && await states.HasAllAsync(default) && states.KeeperOf(index) is { } keeper)
-                await keeper.BuildPageAsync(default);
-        }
+        while ((await Rows.Catalog.KeepUpAsync(default)).Find(shape) is { Stage: IndexStage.Building } index
+            && (index.After == "" || (shape.IsUnique && !lifetime.ApplicationStarted.IsCancellationRequested))
+            && await states.HasAllAsync(default) && await states.FindKeeperAsync(index, default) is { } keeper)
+            await keeper.BuildPageAsync(default);
     }
 }

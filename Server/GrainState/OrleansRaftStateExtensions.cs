@@ -29,15 +29,21 @@ public static class OrleansRaftStateExtensions
     public static ISiloBuilder AddStateExpiry<TState>(this ISiloBuilder builder, TimeSpan timeToLive)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
-        return builder.AddStateExpiry<TState>(_ => timeToLive);
+        StateRules<TState> rules = RulesOf<TState>(builder);
+        (rules.TimeToLive, rules.FixedLife, rules.ExpiryId) = (_ => timeToLive, timeToLive, $"{timeToLive:c}");
+        return builder;
     }
 
     /// <summary>Lets each state say how long it lives after its write.</summary>
-    /// <param name="timeToLive">Returns null for a state that stays.</param>
+    /// <param name="timeToLive">Returns null for a state that stays. It must depend only on what the state stores.
+    /// </param>
     public static ISiloBuilder AddStateExpiry<TState>(this ISiloBuilder builder, Func<TState, TimeSpan?> timeToLive)
     {
         ArgumentNullException.ThrowIfNull(timeToLive);
-        RulesOf<TState>(builder).TimeToLive = timeToLive;
+        StateRules<TState> rules = RulesOf<TState>(builder);
+        // Two functions cannot be compared, but the builds of their code can.
+        string build = $"{timeToLive.Method.Module.ModuleVersionId:N}{typeof(TState).Module.ModuleVersionId:N}";
+        (rules.TimeToLive, rules.FixedLife, rules.ExpiryId) = (timeToLive, null, build);
         return builder;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -26,12 +27,17 @@ internal sealed class SiloStates(
 
     public StateClasses Classes => field ??= new(this, services);
 
-    public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () => new IndexRegistrar(this));
+    public ClassNames Names => field ??= new(this);
+
+    public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
+        new IndexRegistrar(this, services.GetRequiredService<IHostApplicationLifetime>()));
 
     public UnfinishedMoves Moves => field ??= new(this);
 
     private string[] Storages =>
         field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
+
+    public SiloExpiryRules NewExpiryRules() => ActivatorUtilities.CreateInstance<SiloExpiryRules>(services, this);
 
     public StateRules<T>? RulesOf<T>() => (StateRules<T>?)RulesOf(typeof(T));
 
@@ -85,9 +91,18 @@ internal sealed class SiloStates(
         await rules.MirrorAsync(move, new StateRecord(new(new GrainType(type), new IdSpan(key)), name), token);
     }
 
+    /// <summary>Finds the rules of a class by its stored name; null if this silo has none.</summary>
+    public async ValueTask<StateRules?> FindRulesAsync(string? stateClass, CancellationToken token)
+    {
+        foreach (StateRules rules in AllRules)
+            if (await Names.MeansAsync(stateClass, rules.Class, token)) return rules;
+        return null;
+    }
+
     /// <summary>Null if this silo does not have the index.</summary>
-    public IndexKeeper? KeeperOf(StoredIndex index) =>
-        _rules.Values.FirstOrDefault(rules => rules.Shapes.Contains(index.Shape)) is { } rules
+    public async ValueTask<IndexKeeper?> FindKeeperAsync(StoredIndex index, CancellationToken token) =>
+        await FindRulesAsync(index.Shape.Class, token) is { } rules
+        && rules.Shapes.Contains(index.Shape, IndexShape.OfAnyClass)
         && index.Kinds.All(kind => OptionsOf(StateKind.Parse(kind)) is not null)
             ? new IndexKeeper(Rows, index,
                 (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])

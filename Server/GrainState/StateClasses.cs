@@ -20,7 +20,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
         if (states.OptionsOf(kind) is not { } options) return null;
         if (FindDeclared(kind) is { } declared) return declared;
         string? noted = await ReadNoteAsync(kind, token);
-        if (states.AllRules.FirstOrDefault(rules => $"{rules.Class}" == noted) is { } known) return known.Class;
+        if (await states.FindRulesAsync(noted, token) is { } known) return known.Class;
         // Version 0.2.0 has left no note, but Orleans' JSON names the class.
         await foreach ((StateAddress address, _) in
             new StateBrowser(Store).ScanAsync(kind.Prefix, keysOnly: true, after: null, token))
@@ -29,7 +29,9 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
             {
                 if (await states.Rows.ReadAsync(address, token) is not { Value: { } value }) continue;
                 Type? named = options.Deserialize<object>(value)?.GetType();
-                return noted is null || noted == $"{named}" ? named : null;
+                return noted is null || (named is not null && await states.Names.MeansAsync(noted, named, token))
+                    ? named
+                    : null;
             }
             catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
             {
@@ -39,6 +41,10 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
         }
         return null;
     }
+
+    /// <summary>Lists this silo's grain types that declare a state of this class.</summary>
+    public IEnumerable<GrainType> GrainTypesOf(Type stateClass) => Declared.Where(state => state.Class == stateClass)
+        .Select(state => ProviderKeys.BytesOf(state.Kind.Type)).OfType<byte[]>().Select(type => new GrainType(type));
 
     /// <summary>Lists the prefixes of all kinds with this class, whether they have states or not.</summary>
     public async Task<string[]> KindsOfAsync(Type stateClass, CancellationToken token)
@@ -50,7 +56,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
         {
             bool[] fits = await Together.AllAsync(some.Select(async kind =>
                 FindDeclared(kind) is null && await ReadNoteAsync(kind, token) is { } noted
-                    ? noted == $"{stateClass}"
+                    ? await states.Names.MeansAsync(noted, stateClass, token)
                     : await FindAsync(kind, token) == stateClass));
             kinds.UnionWith(some.Where((_, position) => fits[position]));
         }
@@ -60,8 +66,9 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
     /// <summary>Stores a kind that other silos cannot list by themselves, so that a later index covers it.</summary>
     public async Task NoteAsync(StateKind kind, Type stateClass, CancellationToken token)
     {
-        string name = $"{stateClass}";
-        if (!Declared.Contains((kind, stateClass)) && await ReadNoteAsync(kind, token) != name)
+        string name = await states.Names.FindAsync(stateClass, token);
+        if (!Declared.Contains((kind, stateClass))
+            && !await states.Names.MeansAsync(await ReadNoteAsync(kind, token), stateClass, token))
             await Store.PutAsync(kind.ClassKey, RowFormat.Write(writer => writer.Write(name)), default, token);
     }
 

@@ -9,8 +9,10 @@ namespace Orleans.Raft.Server;
 /// Every silo looks for work with stale reads, which wake no idle group. All of the work is safe on several silos at
 /// once, and a lock only keeps them from repeating it.
 /// </remarks>
-internal abstract class StateJob(string name, SiloStates states) : Job(name, TimeSpan.FromSeconds(1))
+internal abstract class StateJob(string name, SiloStates states) : Job(name, Period)
 {
+    protected static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
     protected SiloStates States => states;
 
     protected StateRows Rows => states.Rows;
@@ -61,14 +63,14 @@ internal sealed partial class IndexJob(SiloStates states, ILogger<IndexJob> logg
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token, Consistency.Stale);
         if (catalog.NeedsUpkeep) await TryAloneAsync("catalog", Rows.Catalog.KeepUpAsync, token);
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
-            if (States.KeeperOf(due) is not null && await States.HasAllAsync(token))
+            if (await States.FindKeeperAsync(due, token) is not null && await States.HasAllAsync(token))
                 await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due.Id, holding), token);
     }
 
     private async Task BuildAsync(long id, CancellationToken token)
     {
         while ((await Rows.Catalog.KeepUpAsync(token)).Find(id) is { Stage: IndexStage.Building } index
-            && States.KeeperOf(index) is { } keeper)
+            && await States.FindKeeperAsync(index, token) is { } keeper)
         {
             StoredIndex? built = await keeper.BuildPageAsync(token);
             if (built?.Stage == IndexStage.Ready) LogBuilt(logger, built.Shape.Name, built.Visited);

@@ -49,11 +49,12 @@ internal sealed class StateQueries(SiloStates states)
         if (await Rows.Layout.IsUnusedAsync(token)) return new StatePage<T>([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
         await states.Indexes.RegisterAsync(rules, token);
+        shape = await states.Names.ShapeOfAsync(typeof(T), shape, token);
         for (StoredIndex? index = Rows.Catalog.Known.Find(shape); ;)
         {
             if (index is not { Stage: IndexStage.Ready })
                 index = RequireReady((await Rows.Catalog.ReadAsync(token)).Find(shape), shape);
-            if (states.KeeperOf(index) is not { } keeper) return null;
+            if (await states.FindKeeperAsync(index, token) is not { } keeper) return null;
             await keeper.ResolveMarksAsync(token);
             StoredIndex used = index;
             StatePage<T> page = await ReadAsync<T>(await FindEntriesAsync(index, query, token), LimitOf(query),

@@ -7,11 +7,24 @@ namespace Orleans.Raft.Server;
 /// <summary>The indexes and the time to live that this silo has for one class of states.</summary>
 internal abstract class StateRules
 {
+    /// <summary>Keeps a deadline within the range of dates.</summary>
+    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365_000);
+
     public abstract Type Class { get; }
 
     public abstract IEnumerable<IndexShape> Shapes { get; }
 
-    public abstract bool MayExpire { get; }
+    public bool MayExpire => ExpiryId is not null;
+
+    /// <summary>The life of all states; null if each has its own, or none.</summary>
+    public TimeSpan? FixedLife { get; set; }
+
+    /// <summary>The same on two silos only if they have the same rule of expiry; null if there is none.</summary>
+    public string? ExpiryId { get; set; }
+
+    public ExpiryRule ExpiryOf(OrleansRaftStateOptions options) => FixedLife is { } life
+        ? new(_ => Limit(life), ReadsState: false)
+        : new(stored => TimeToLiveOf(stored, options), ReadsState: true);
 
     /// <summary>Reads a stored state with its class.</summary>
     public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
@@ -20,13 +33,15 @@ internal abstract class StateRules
 
     public abstract Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
         StateQueries queries, IndexQuery query, CancellationToken token);
+
+    protected abstract TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
+
+    protected static TimeSpan? Limit(TimeSpan? life) =>
+        life > LongestLife ? LongestLife : life < TimeSpan.Zero ? TimeSpan.Zero : life;
 }
 
 internal sealed class StateRules<T> : StateRules
 {
-    /// <summary>Keeps a deadline within the range of dates.</summary>
-    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365_000);
-
     public List<(IndexShape Shape, Func<T, object?> Value)> Indexes { get; } = [];
 
     public Func<T, TimeSpan?>? TimeToLive { get; set; }
@@ -35,18 +50,12 @@ internal sealed class StateRules<T> : StateRules
 
     public override IEnumerable<IndexShape> Shapes => Indexes.Select(index => index.Shape);
 
-    public override bool MayExpire => TimeToLive is not null;
-
-    public StateFacts FactsOf(T? state)
+    public StateFacts FactsOf(T? state) => new(Indexes.ToDictionary(index => index.Shape,
+        index => state is null ? [] : IndexValues.EncodeAll(index.Value(state)), IndexShape.OfAnyClass))
     {
-        TimeSpan? left = state is null ? null : TimeToLive?.Invoke(state);
-        return new StateFacts(Indexes.ToDictionary(
-            index => index.Shape, index => state is null ? [] : IndexValues.EncodeAll(index.Value(state))))
-        {
-            MayExpire = MayExpire,
-            TimeToLive = left > LongestLife ? LongestLife : left < TimeSpan.Zero ? TimeSpan.Zero : left,
-        };
-    }
+        MayExpire = MayExpire,
+        TimeToLive = TimeToLiveOf(state),
+    };
 
     public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
         FactsOf(options.Deserialize<T>(stored));
@@ -59,4 +68,9 @@ internal sealed class StateRules<T> : StateRules
         await queries.QueryAsync<T>(query, token) is { } page
             ? ([.. page.RowKeys.Zip(page.States, (key, state) => (key, state.Place))], page.Next)
             : null;
+
+    protected override TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
+        TimeToLiveOf(options.Deserialize<T>(stored));
+
+    private TimeSpan? TimeToLiveOf(T? state) => state is null ? null : Limit(TimeToLive?.Invoke(state));
 }

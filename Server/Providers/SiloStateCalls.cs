@@ -65,15 +65,14 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
 
     public async Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token) =>
         service == states.Rows.Service && (await states.Rows.Catalog.ReadAsync(token)).Find(index) is { } stored
-        && states.KeeperOf(stored) is { } keeper
+        && await states.FindKeeperAsync(stored, token) is { } keeper
             ? await keeper.CheckAsync(after, token)
             : null;
 
     public async Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
         string service, string stateClass, IndexQuery query, CancellationToken token)
     {
-        if (service != states.Rows.Service
-            || states.AllRules.FirstOrDefault(one => $"{one.Class}" == stateClass) is not { } rules) return null;
+        if (service != states.Rows.Service || await states.FindRulesAsync(stateClass, token) is not { } rules) return null;
         try
         {
             return await rules.FindAsync(_queries, query, token);

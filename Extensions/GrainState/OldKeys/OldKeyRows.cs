@@ -65,6 +65,7 @@ internal sealed class OldKeyRows(IKeyValueStore store, RecordStore records, Stat
         RecordPlan record = await planner.PlanRowAsync(address.OldRowKey, address, expected, change, stamp, token);
         if (expected.Number == 0) record.Plan.Add(layout.RequireCreatable(address, stage));
         ties?.AddTo(record.Plan);
+        record.Plan.Add(change.Also);
         RecordWrite write = (await records.CommitAsync([record], token))[0];
         if (write is { Applied: true, Version.Number: not 0 })
             return write with { Version = write.Version with { OldStamp = stamp } };

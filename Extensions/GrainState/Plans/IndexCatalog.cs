@@ -3,8 +3,14 @@ using System.Security.Cryptography;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>What silos must agree on about an index.</summary>
-/// <param name="Class">The class of the states.</param>
-internal sealed record IndexShape(string Class, string Name, bool IsUnique);
+/// <param name="Class">The stored name of the states' class, which a rename with an alias does not change.</param>
+internal sealed record IndexShape(string Class, string Name, bool IsUnique)
+{
+    /// <summary>For the indexes of one state, whose class may have several names during a deployment.</summary>
+    public static readonly IEqualityComparer<IndexShape> OfAnyClass = EqualityComparer<IndexShape>.Create(
+        (one, other) => (one?.Name, one?.IsUnique) == (other?.Name, other?.IsUnique),
+        shape => shape.Name.GetHashCode(StringComparison.Ordinal));
+}
 
 /// <summary>These numbers are stored.</summary>
 internal enum IndexStage : byte
@@ -75,6 +81,10 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
 
     public static byte[] KeyOf(string service) => ProviderKeys.Encode($"{ProviderKeys.Root}indexes/{service}/catalog");
 
+    /// <summary>The row with the stored name of the class that has this alias.</summary>
+    public static byte[] AliasKeyOf(string service, string alias) =>
+        ProviderKeys.Encode($"{ProviderKeys.Root}indexes/{service}/aliases/{ProviderKeys.Part(alias)}");
+
     /// <summary>The newest index of a shape. During a rebuild, its predecessor is still kept up.</summary>
     public StoredIndex? Find(IndexShape shape) => Array.FindLast(Indexes, index => index.Shape == shape);
 
@@ -87,15 +97,25 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         return [.. Indexes.Where(index => index.Kinds.Contains(prefix))];
     }
 
+    /// <summary>Whether an index, or its predecessor, has an entry for every value that a state has. True if it is gone.
+    /// </summary>
+    public bool IsComplete(long id) => Find(id) is not { } index || Array.Exists(Indexes, other =>
+        other.Shape == index.Shape && other.Id <= id && other.Stage != IndexStage.Building
+        && other.Kinds.SequenceEqual(index.Kinds));
+
     /// <summary>Adds an index, or more kinds to it. Returns this catalog if it has all that.</summary>
-    public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds)
+    /// <param name="tellsAll">Whether the writers of its other kinds must learn that it is being built again.</param>
+    public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds, bool tellsAll = false)
     {
         StoredIndex? old = Find(shape);
         string[] added = [.. kinds.Except(old?.Kinds ?? [])];
         if (old is not null && added.Length == 0) return this;
         var index = new StoredIndex(
             old?.Id ?? Epoch + 1, shape, [.. added.Concat(old?.Kinds ?? []).Order(StringComparer.Ordinal)]);
-        return Reguard(added) with { Indexes = [.. Indexes.Where(other => other.Id != index.Id), index] };
+        return Reguard(tellsAll ? index.Kinds : added) with
+        {
+            Indexes = [.. Indexes.Where(other => other.Id != index.Id), index],
+        };
     }
 
     /// <summary>Adds a successor. The oldest index of the shape stays until that is ready, so values stay unique.

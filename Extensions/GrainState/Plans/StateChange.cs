@@ -33,7 +33,8 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// <summary>Events that are stored with the state.</summary>
     public IStagedEvents? Events { get; init; }
 
-    /// <summary>Further conditions and writes. If such a condition fails, the result has it as its refusal.</summary>
+    /// <summary>Further conditions and writes, which come last. If such a condition fails, it is the result's refusal.
+    /// </summary>
     public WritePlan? Also { get; init; }
 }
 

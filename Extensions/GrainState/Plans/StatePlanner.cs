@@ -14,7 +14,6 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
         RecordPlan record = change.Value is { } value
             ? await records.PlanWriteAsync(key, value, expected, stamp, change.UseReserve, token)
             : await records.PlanClearAsync(key, expected, deletes, stamp, token);
-        record.Plan.Add(change.Also);
         if (deletes && address.IsShortened) record.Plan.Delete(address.IdKey, Reason.GrainId);
         else if (address.WholeId is { } whole) record.Plan.Put(address.IdKey, whole, Reason.GrainId);
         return record;
@@ -38,9 +37,9 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
         StateDeadline? deadline = null;
         if (change is { Value: not null, Facts.TimeToLive: { } left })
         {
-            DateTimeOffset at = StateDeadline.After(records.Runtime.Now, left);
-            deadline = new(at, ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at, stamp,
-                change.KeepsRow);
+            DateTimeOffset now = records.Runtime.Now, at = StateDeadline.After(now, left);
+            DateTimeOffset queuedAt = ties.Ties.Deadline?.QueuedAt is { } queued && queued < at ? queued : at;
+            deadline = new(at, queuedAt, stamp, change.KeepsRow) { WrittenAt = now };
         }
         ties.SetDeadline(deadline);
         return ties;

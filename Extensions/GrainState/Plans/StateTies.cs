@@ -6,18 +6,39 @@ internal sealed record StateTies((long Index, byte[] Key)[] Entries, StateDeadli
 {
     public static readonly StateTies None = new([], null);
 
+    /// <summary>
+    /// No index has this id. An entry with it holds <see cref="StateDeadline.WrittenAt"/>, so that 0.3.0 can read the row.
+    /// That version may set another deadline and keep the entry, which therefore begins with its deadline's stamp.
+    /// </summary>
+    private const long WriteTime = 0;
+
     public bool IsEmpty => Entries.Length == 0 && Deadline is null;
 
-    public static StateTies Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
-        RowFormat.Read(key, row, reader => new StateTies(
-            reader.ReadList(entry => (entry.ReadNumber(), entry.ReadRun())),
-            reader.ReadBoolean()
-                ? new StateDeadline(reader.ReadTime(), reader.ReadTime(), reader.ReadInt64(), reader.ReadBoolean())
-                : null));
+    public static StateTies Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => RowFormat.Read(key, row, reader =>
+    {
+        (long Index, byte[] Key)[] entries = reader.ReadList(entry => (entry.ReadNumber(), entry.ReadRun()));
+        StateDeadline? deadline = reader.ReadBoolean()
+            ? new(reader.ReadTime(), reader.ReadTime(), reader.ReadInt64(), reader.ReadBoolean())
+            : null;
+        if (deadline is not null && Array.Find(entries, entry => entry.Index == WriteTime).Key is { } written)
+        {
+            deadline = RowFormat.Read(key, written, time =>
+                (time.ReadInt64(), time.ReadTime()) is var (stamp, at) && stamp == deadline.Stamp
+                    ? deadline with { WrittenAt = at }
+                    : deadline);
+        }
+        return new StateTies(Array.FindAll(entries, entry => entry.Index != WriteTime), deadline);
+    });
 
     public byte[] Encode() => RowFormat.Write(writer =>
     {
-        writer.WriteList(Entries, entry =>
+        (long Index, byte[] Key)[] entries = Deadline is not { WrittenAt: { } written } ? Entries
+            : [.. Entries, (WriteTime, RowFormat.Write(time =>
+            {
+                time.Write(Deadline.Stamp);
+                time.WriteTime(written);
+            }))];
+        writer.WriteList(entries, entry =>
         {
             writer.WriteNumber(entry.Index);
             writer.WriteRun(entry.Key);
@@ -37,14 +58,26 @@ internal sealed record StateTies((long Index, byte[] Key)[] Entries, StateDeadli
 /// <param name="KeepsRow">Whether an empty row stays after the state.</param>
 internal sealed record StateDeadline(DateTimeOffset At, DateTimeOffset QueuedAt, long Stamp, bool KeepsRow)
 {
+    /// <summary>From when a changed rule counts the state's time; null if 0.3.0 has set the deadline.</summary>
+    public DateTimeOffset? WrittenAt { get; init; }
+
     public static string QueueOf(string service) => $"{ProviderKeys.Root}deadlines/{service}/";
 
-    /// <summary>While this row lives, nobody looks for states of the class that lack their deadlines.</summary>
+    /// <summary>While this row names the class's rule, nobody looks for states that lack their deadlines.</summary>
     public static byte[] GivenKey(string service, string stateClass) =>
         ProviderKeys.Encode($"{QueueOf(service)}given/{ProviderKeys.Part(stateClass)}");
 
     public static DateTimeOffset After(DateTimeOffset start, TimeSpan timeToLive) =>
         DateTimeOffset.FromUnixTimeMilliseconds((start + timeToLive).ToUnixTimeMilliseconds() + 1);
+
+    /// <summary>This deadline by another rule, which can only put it off; null if the state stays.</summary>
+    public StateDeadline? By(TimeSpan? timeToLive, DateTimeOffset now)
+    {
+        if (timeToLive is not { } left) return null;
+        // The write was before both.
+        DateTimeOffset written = WrittenAt ?? (now < At ? now : At), at = After(written, left);
+        return this with { At = at > At ? at : At, WrittenAt = written };
+    }
 
     public static byte[] QueueKey(StateAddress address, DateTimeOffset time) => ProviderKeys.Encode(
         $"{QueueOf(address.Kind.Service)}{time.ToUnixTimeMilliseconds():x12}/{address.Path[StateKind.Root.Length..]}");

@@ -128,7 +128,7 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         await WriteAsync("goes", new() { Email = _name });
 
         SiloStates states = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>();
-        var expiry = new StateExpiry(states.Rows, states.TryMirrorAsync);
+        var expiry = new StateExpiry(states.Rows, states.NewExpiryRules());
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddHours(2), default);
         Assert.Equal("stays", await KeysAsync(Index("team").FindAllAsync(_name)));
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddDays(2), default);

@@ -1,0 +1,80 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Removes the states that have expired. Any number of silos may do so at once.</summary>
+/// <remarks>
+/// A deadline only says when to look at a state. The rule that set it may have been a mistake, so the state goes only if
+/// the present rule says so too.
+/// </remarks>
+internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
+{
+    private static readonly StateFacts Expiring = StateFacts.None with { MayExpire = true };
+
+    /// <summary>Does not wake an idle group.</summary>
+    public ValueTask<bool> MayHaveDueAsync(DateTimeOffset now, CancellationToken token) => rows.Store
+        .ScanAsync(DueAt(now), new ScanOptions(Consistency: Consistency.Stale, Limit: 1), token).AnyAsync(token);
+
+    public Task<Walk> SweepAsync(DateTimeOffset now, CancellationToken token) => Walk.OverAsync(
+        rows.Store.ScanAsync(DueAt(now), default, token), queued => TryVisitAsync(queued, now, token), token);
+
+    private KeyRange DueAt(DateTimeOffset now)
+    {
+        string queue = StateDeadline.QueueOf(rows.Service);
+        return new(ProviderKeys.Encode(queue), ProviderKeys.Encode($"{queue}{now.ToUnixTimeMilliseconds():x12}"));
+    }
+
+    /// <returns>False if this silo must leave the state alone for now.</returns>
+    /// <remarks>If a write comes between, the next sweep looks again.</remarks>
+    private async Task<bool> TryVisitAsync(KeyValueEntry queued, DateTimeOffset now, CancellationToken token)
+    {
+        StateAddress address = StateAddress.Parse(queued.Value.Span) ?? throw RowFormat.Unreadable(queued.Key);
+        if (await rules.FindAsync(address.Kind, token) is not { } rule) return false;
+        TiesChange ties = await TiesChange.BeginAsync(rows.Store, address, token);
+        VersionedValue? head = await rows.Store.ReadAsync(address.RowKey, default, token);
+        // A writer without the rule for this state has left the deadline behind.
+        StateDeadline? deadline =
+            head is not null && RecordHead.StampOf(head.Value.Span) == ties.Ties.Deadline?.Stamp
+                ? ties.Ties.Deadline
+                : null;
+        if (deadline?.At <= now && !rows.Runtime.Faults.Has(FaultPoint.ExpiryByFormerRule))
+        {
+            ReadOnlyMemory<byte> value = default;
+            if (rule.ReadsState)
+            {
+                if (await rows.ReadAsync(address, token) is not { Value: { } read } state
+                    || state.Version.Number != head!.Version) return true;
+                value = read;
+            }
+            deadline = deadline.By(rule.TimeToLive(value), now);
+        }
+        if (deadline?.At <= now)
+        {
+            await RemoveAsync(address, head!, deadline, queued, token);
+            return true;
+        }
+        if (deadline is null && !await rules.TryMirrorAsync(address, token)) return false;
+        bool isListed = ties.Ties.Deadline is { } old
+            && queued.Key.Span.SequenceEqual(StateDeadline.QueueKey(address, old.QueuedAt));
+        if (isListed) ties.SetDeadline(deadline is null ? null : deadline with { QueuedAt = deadline.At });
+        WritePlan change = ties.AddTo(new WritePlan { UsesReserve = true });
+        await (isListed ? change : change.Delete(queued.Key, Reason.Deadline)).CommitAsync(rows.Store, token);
+        return true;
+    }
+
+    private async Task RemoveAsync(
+        StateAddress address, VersionedValue head, StateDeadline deadline, KeyValueEntry queued, CancellationToken token)
+    {
+        var version = new RecordVersion(head.Version, RecordHead.Decode(address.RowKey, head.Value).Chunks is not null);
+        // During a move out, the state stays in the queue until the other provider has lost it too.
+        bool mirrors = await rows.Store.GetAsync(address.Kind.Move.Mirrors, default, token) is not null;
+        await rows.ChangeAsync(address, version, new StateChange(null, Expiring)
+        {
+            KeepsRow = deadline.KeepsRow || mirrors,
+            Also = mirrors
+                ? new WritePlan().Put(queued.Key, queued.Value, Reason.Move)
+                : new WritePlan().RequireAbsent(address.Kind.Move.Mirrors, Reason.Move),
+        }, token);
+    }
+}

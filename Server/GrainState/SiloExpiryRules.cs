@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// This silo's rules of expiry, for one sweep. A rule counts only while all silos that host its grains have it too.
+/// During a deployment nobody can tell which of two rules is the corrected one.
+/// </summary>
+internal sealed class SiloExpiryRules(
+    SiloStates states, IClusterManifestProvider manifests, IClusterMembershipService membership) : IExpiryRules
+{
+    private static readonly GrainType Publisher = GrainType.Create(StatesGrain.TypeName);
+
+    private readonly ConcurrentDictionary<StateKind, Lazy<Task<Type?>>> _classes = [];
+
+    /// <summary>Says for which states the silos have had different rules; null if there were none.</summary>
+    public string? Difference { get; private set; }
+
+    public async ValueTask<ExpiryRule?> FindAsync(StateKind kind, CancellationToken token)
+    {
+        Type? type = await _classes.GetOrAdd(kind, _ => new(() => states.Classes.FindAsync(kind, token).AsTask())).Value;
+        StateRules? rules = type is not null && states.RulesOf(type) is { MayExpire: true } found ? found : null;
+        // A silo that lacks the storage cannot tell which of its rules would apply.
+        if (states.OptionsOf(kind) is null && states.AllRules.Any(any => any.MayExpire)) return null;
+        return Agree(ProviderKeys.BytesOf(kind.Type) is [_, ..] bytes ? [new GrainType(bytes)] : [], rules)
+            ? rules?.ExpiryOf(states.OptionsOf(kind)!) ?? ExpiryRule.Never
+            : null;
+    }
+
+    public bool AgreeOn(StateRules rules) => Agree([.. states.Classes.GrainTypesOf(rules.Class)], rules);
+
+    public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => states.TryMirrorAsync(address, token);
+
+    private static bool Hosts(GrainManifest silo, GrainType[] types) => Array.Exists(types, type => silo.Grains.ContainsKey(
+        GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type));
+
+    /// <param name="types">The silos that host one of these count, or all if none does.</param>
+    /// <param name="rules">Null compares all rules, because another silo may know the class by another name.</param>
+    private bool Agree(GrainType[] types, StateRules? rules)
+    {
+        (ClusterManifest cluster, GrainManifest own) = (manifests.Current, manifests.LocalGrainManifest);
+        List<GrainManifest> silos = [own];
+        foreach (ClusterMember member in membership.CurrentSnapshot.Members.Values)
+        {
+            if (member.Status != SiloStatus.Active) continue;
+            // A manifest comes a moment after its silo.
+            if (!cluster.Silos.TryGetValue(member.SiloAddress, out GrainManifest? other)) return false;
+            if (other.Grains.ContainsKey(Publisher)) silos.Add(other);
+        }
+        if (silos.Exists(silo => Hosts(silo, types)))
+        {
+            if (!Hosts(own, types)) return false;
+            silos.RemoveAll(silo => !Hosts(silo, types));
+        }
+        string property = rules is null ? ExpiryRulesAttribute.All : ExpiryRulesAttribute.PropertyOf(rules);
+        if (silos.DistinctBy(silo => silo.Grains[Publisher].Properties.GetValueOrDefault(property)).Count() == 1) return true;
+        Difference = "The silos have different rules of expiry, or different builds of them. The states of "
+            + $"{(object?)rules?.Class ?? string.Join(", ", types)} do not expire until all silos are alike.";
+        return false;
+    }
+}
+
+/// <summary>Shows a silo's rules of expiry to the others, in its manifest. Silos of 0.3.0 show none.</summary>
+[AttributeUsage(AttributeTargets.Class)]
+internal sealed class ExpiryRulesAttribute : Attribute, IGrainPropertiesProviderAttribute
+{
+    public const string All = "orleans-raft-expiry";
+
+    public static string PropertyOf(StateRules rules) => $"{All} {ClassNames.AliasOf(rules.Class)}";
+
+    public void Populate(
+        IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+    {
+        StateRules[] expiring = [.. services.GetServices<StateRules>().Where(rules => rules.MayExpire)];
+        foreach (StateRules rules in expiring) properties[PropertyOf(rules)] = rules.ExpiryId!;
+        properties[All] = string.Join(' ', expiring.Select(rules => $"{PropertyOf(rules)}={rules.ExpiryId}")
+            .Order(StringComparer.Ordinal));
+    }
+}
