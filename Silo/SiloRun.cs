@@ -120,7 +120,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     private async Task StartWebAsync(IServiceProvider services, SiloEndpoints endpoints)
     {
         if (endpoints.Http is not { } http) return;
-        _web = await SiloWeb.StartAsync(services, http);
+        _web = await SiloWeb.StartAsync(services, http, settings.Network.Hosts);
         await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
     }
 

@@ -12,16 +12,20 @@ using Orleans.Raft.Web;
 namespace Orleans.Raft.Silo;
 
 /// <summary>Serves the page and the API with the TLS and the access rules of the silo's gateway.</summary>
-internal sealed class SiloWeb(AccessRules rules) : Gate
+internal sealed class SiloWeb(AccessRules rules, IEnumerable<string> hosts) : Gate
 {
+    protected override IEnumerable<string> Hosts => hosts;
+
+    protected override string HostsSetting => "the silo's option Hosts (--hosts)";
+
     /// <param name="endpoint">Is replaced by loopback if callers without a token or certificate could use data.</param>
-    public static Task<WebServer> StartAsync(IServiceProvider services, IPEndPoint endpoint)
+    public static Task<WebServer> StartAsync(IServiceProvider services, IPEndPoint endpoint, IEnumerable<string> hosts)
     {
         var security = services.GetRequiredService<SiloSecurity>();
         if (security.Rules.Everybody != Access.None && security.Tls is not { Clients: TlsPeer.Certified })
             endpoint = new IPEndPoint(
                 IPAddress.IsLoopback(endpoint.Address) ? endpoint.Address : IPAddress.Loopback, endpoint.Port);
-        return WebServer.StartAsync(services, new SiloWeb(security.Rules), endpoint,
+        return WebServer.StartAsync(services, new SiloWeb(security.Rules, hosts), endpoint,
             services.GetRequiredService<ILoggerFactory>(), listener =>
             {
                 if (security.Tls is not { } tls) return;

@@ -21,6 +21,9 @@ internal sealed record NetworkSettings
     /// <summary>The port of the page and the HTTP API; null if the silo serves neither.</summary>
     public int? HttpPort { get; init; }
 
+    /// <summary>The host names under which anonymous callers may use <see cref="HttpPort"/> without TLS.</summary>
+    public IReadOnlyList<string> Hosts { get; init; } = [];
+
     public static NetworkSettings Read(SettingsReader reader)
     {
         var settings = new NetworkSettings
@@ -31,7 +34,12 @@ internal sealed record NetworkSettings
             GatewayPort = reader.Number("GatewayPort", 30000, 1, IPEndPoint.MaxPort) ?? 0,
             HealthPort = reader.Number("HealthPort", null, 1, IPEndPoint.MaxPort),
             HttpPort = reader.Number("Http", null, 1, IPEndPoint.MaxPort),
+            Hosts = reader.Text("Hosts", "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
         };
+        reader.Check("Hosts", settings.Hosts.All(host => Uri.CheckHostName(host) is not (UriHostNameType.Unknown
+            or UriHostNameType.Basic)), "host names without scheme or port, comma-separated");
+        reader.Check("Hosts", settings.Hosts.Count == 0 || reader.Has("Http"), "given together with Http (--http)");
         reader.Check("Address", Uri.CheckHostName(settings.Address) is not (UriHostNameType.Unknown
             or UriHostNameType.Basic), "an IP address or a host name");
         reader.Check("HealthPort", settings.HealthPort is not { } health

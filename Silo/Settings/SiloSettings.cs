@@ -41,6 +41,8 @@ internal sealed record SiloSettings
             + "(default: none)."),
         ("Http", "--http", "The port of the page and the HTTP API. Unless callers need a token or a certificate, it is "
             + "open on loopback only (default: none)."),
+        ("Hosts", "--hosts", "The host names under which anonymous callers may use --http without TLS, such as a "
+            + "proxy's, comma-separated. IP addresses and localhost always work (default: none)."),
         ("Otlp", "--otlp", "Where metrics and traces go: the OTLP endpoint of an OpenTelemetry collector over HTTP, "
             + "such as http://collector:4318 (default: nowhere)."),
         ("ClusterId", "--cluster-id", "The name of the Orleans cluster (default orleans-raft)."),

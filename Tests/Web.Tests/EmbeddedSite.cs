@@ -36,8 +36,10 @@ public sealed class EmbeddedSite : IAsyncLifetime
         Directory.Delete(_directory, recursive: true);
     }
 
-    internal Task<WebServer> ServeAsync(IKeyValueStore store, int port = 0) => WebServer.StartAsync(
-        new ServiceCollection().AddSingleton(store).AddSingleton<IClusterAdministration>(Cluster)
-            .AddSingleton<IFaultControl>(Cluster).BuildServiceProvider(),
-        new OpenGate(), new IPEndPoint(IPAddress.Loopback, port), NullLoggerFactory.Instance);
+    internal Task<WebServer> ServeAsync(IKeyValueStore store, int port = 0, RequestMemory? memory = null) =>
+        WebServer.StartAsync(
+            new ServiceCollection().AddSingleton(store).AddSingleton<IClusterAdministration>(Cluster)
+                .AddSingleton<IFaultControl>(Cluster).AddSingleton(memory ?? RequestMemory.OfProcess)
+                .BuildServiceProvider(),
+            new OpenGate(), new IPEndPoint(IPAddress.Loopback, port), NullLoggerFactory.Instance);
 }

@@ -179,7 +179,8 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         string request = $"GET /v1/watch?prefix={_key}";
         HttpResponseMessage[] open = await Task.WhenAll(
             Enumerable.Range(0, Limits.Watches).Select(_ => api.OpenAsync(request)));
-        Assert.Equal("429 TooManyWatches not-written", (await api.SendAsync(request)).Result);
+        Answer refused = await api.SendAsync(request);
+        Assert.Equal(("429 TooManyWatches not-written", "1"), (refused.Result, refused.Headers["Retry-After"]));
         foreach (HttpResponseMessage watch in open) watch.Dispose();
         await Wait.UntilAsync(async () =>
         {
@@ -201,7 +202,7 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     {
         var read = Microsoft.OpenApi.OpenApiDocument.Parse((await Api.SendAsync("GET /v1/openapi.json")).Text, "json");
         Assert.Empty(read.Diagnostic!.Errors);
-        Assert.Equal(3, read.Document!.Paths["/v1/kv/{key}"].Operations!.Count);
+        Assert.Equal(4, read.Document!.Paths["/v1/kv/{key}"].Operations!.Count);
     }
 
     private async Task<string> ResultAsync(string request, object? body = null, params string[] headers) =>

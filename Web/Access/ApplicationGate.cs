@@ -12,6 +12,8 @@ internal sealed class ApplicationGate(OrleansRaftWebOptions options, IHostEnviro
 
     protected override IEnumerable<string> Hosts => options.Hosts;
 
+    protected override string HostsSetting => $"the option {nameof(options.Hosts)} of MapOrleansRaft";
+
     public override string? PolicyOf(Right right) => right switch
     {
         Right.Read => options.ReadPolicy,

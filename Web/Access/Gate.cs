@@ -10,6 +10,9 @@ internal abstract class Gate
     /// <summary>The names, beside IP addresses and localhost, that are known to lead to this server.</summary>
     protected virtual IEnumerable<string> Hosts => [];
 
+    /// <summary>Where a user sets <see cref="Hosts"/>; null if nowhere.</summary>
+    protected virtual string? HostsSetting => null;
+
     /// <summary>The policy that ASP.NET Core must check before <see cref="Admit"/>; null for none.</summary>
     public virtual string? PolicyOf(Right right) => null;
 
@@ -17,15 +20,20 @@ internal abstract class Gate
     public void Admit(HttpContext context, Route route)
     {
         if (!route.IsHarmless && IsFromAnotherSite(context.Request))
-            throw new Refusal(403, "AccessDenied", "Requests that another site makes through a browser are refused.");
+        {
+            throw new Refusal(403, "AccessDenied", "Requests that another site makes through a browser are refused. "
+                + "A proxy must forward the browser's Host header, with its port.");
+        }
         bool isIdentified = Identify(context, route.Right);
         // Another site can point its own name at this server. It then has no credentials here, and no certificate.
         if (route.IsHarmless || isIdentified || context.Features.Get<ITlsConnectionFeature>() is not null) return;
         if (!IsOwn(context.Request.Host.Host)
             || context.Request.Headers["X-Original-Host"].Any(host => !IsOwn(new HostString(host).Host)))
         {
-            throw new Refusal(403, "AccessDenied", "Anonymous callers must use HTTPS, an IP address, localhost or "
-                + $"a name in {nameof(OrleansRaftWebOptions.Hosts)}.");
+            throw new Refusal(403, "AccessDenied", HostsSetting is null
+                ? "Callers must use an IP address, localhost or a name under .localhost."
+                : "Anonymous callers must use HTTPS, an IP address, localhost, a name under .localhost, or a name in "
+                    + $"{HostsSetting}.");
         }
     }
 
@@ -43,7 +51,9 @@ internal abstract class Gate
                 || (origin.IsDefaultPort && Hosts.Contains(origin.Host, StringComparer.OrdinalIgnoreCase)));
     }
 
+    /// <remarks>Names under <c>.localhost</c> lead to loopback, and nobody can register one (RFC 6761 §6.3).</remarks>
     private bool IsOwn(string host) => IPAddress.TryParse(host, out _)
+        || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
         || Hosts.Append("localhost").Contains(host, StringComparer.OrdinalIgnoreCase);
 }
 

@@ -14,7 +14,8 @@ public sealed class OrleansRaftWebOptions
     public string? AdminPolicy { get; set; }
 
     /// <summary>
-    /// The host names under which anonymous callers may use plain HTTP. IP addresses and <c>localhost</c> always work.
+    /// The host names under which anonymous callers may use plain HTTP. IP addresses, <c>localhost</c> and names
+    /// under <c>.localhost</c> always work.
     /// </summary>
     public IList<string> Hosts { get; } = [];
 }

@@ -90,6 +90,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             ],
             Body = typeof(T),
             Answer = typeof(Outcome),
+            MayContinue = true,
         };
 
     private async Task<ClusterPicture> PictureAsync(Call call)

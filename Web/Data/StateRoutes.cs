@@ -25,11 +25,11 @@ internal sealed class StateRoutes(Backend backend)
             [.. OfKind, Parameter.Limit, Parameter.After]),
         new("GET", Path, Right.Read, "Reads a state. One that is not JSON comes as bytes.", GetAsync)
         {
-            Query = OfState, Headers = Conditions, Answer = "application/json",
+            Query = OfState, Headers = Conditions, Answer = "application/json", AnswerHeaders = [Parameter.ETag],
         },
         new("PUT", Path, Right.Write, "Replaces a state, and updates its indexes.", PutAsync)
         {
-            Query = OfState, Headers = Conditions, Body = "application/json",
+            Query = OfState, Headers = Conditions, Body = "application/json", AnswerHeaders = [Parameter.ETag],
         },
         new("DELETE", Path, Right.Write, "Clears a state.", call => ChangeAsync(call, value: null))
         {
@@ -80,9 +80,13 @@ internal sealed class StateRoutes(Backend backend)
     private async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
-        StateAddress[] found = await FindAsync(call);
-        if (Only(found.Select(address => address.Kind)) is not { } kind
-            || await HandEdits.RowsOf(backend.Store, kind.Service).ReadAsync(found[0], call.Token)
+        (StateAddress Address, RecordHead Head)[] found = await States
+            .ListAsync(FilterOf(call, hasKey: true), keysOnly: false, token: call.Token)
+            .Select(one => (one.Address, RecordHead.Decode(one.Row.Key, one.Row.Value))).ToArrayAsync(call.Token);
+        // A state in chunks may be too large to read first and count afterwards.
+        await call.ReserveAsync(found.Sum(one => (long?)one.Head.Chunks?.ValueBytes ?? 0));
+        if (Only(found.Select(one => one.Address.Kind)) is not { } kind
+            || await HandEdits.RowsOf(backend.Store, kind.Service).ReadAsync(found[0].Address, call.Token)
                 is not { Value: { } value } state)
             throw Refusal.NotFound("There is no such state.");
         if (conditions.IsNotModified(call.Response, state.Version.Number)) return;
@@ -126,7 +130,7 @@ internal sealed record StateRow(string Name, string Provider, string Service)
 
     public string? KeyBase64 { get; init; }
 
-    public int? Bytes { get; init; }
+    public long? Bytes { get; init; }
 
     public static string NameOf(string part) => ProviderKeys.TextOf(part) ?? part;
 

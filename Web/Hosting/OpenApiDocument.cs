@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using System.Text.Json.Schema;
 
 namespace Orleans.Raft.Web;
 
@@ -8,11 +7,17 @@ namespace Orleans.Raft.Web;
 /// </remarks>
 internal sealed class OpenApiDocument
 {
-    private readonly JsonObject _schemas = [];
+    private const string Head = "head";
+    private const string Json = "application/json";
+
+    private static readonly Parameter RetryAfter =
+        new("Retry-After", "With 429 and 503: the seconds to wait before the next attempt.", "integer");
+
+    private readonly OpenApiSchemas _schemas = new();
 
     public static Route RouteOf(IEnumerable<Route> routes) => new("GET", "/v1/openapi.json", Right.Read,
         "Gives this document.", call => call.AnswerAsync(new OpenApiDocument().Describe(routes)))
-    { Answer = "application/json" };
+    { Answer = Json };
 
     private static JsonObject Describe(Parameter parameter, string place) => new()
     {
@@ -20,18 +25,24 @@ internal sealed class OpenApiDocument
         ["in"] = place,
         ["required"] = place == "path",
         ["description"] = parameter.Description,
-        ["schema"] = new JsonObject { ["type"] = parameter.Type },
+        ["schema"] = SchemaOf(parameter),
     };
 
-    private static string NameOf(Type type) =>
-        type.Name.Split('`')[0] + string.Concat(type.GenericTypeArguments.Select(NameOf));
+    private static JsonObject SchemaOf(Parameter parameter) => parameter.Type == "integer"
+        ? new JsonObject { ["type"] = parameter.Type, ["format"] = "int64" }
+        : new JsonObject { ["type"] = parameter.Type };
 
     private JsonObject Describe(IEnumerable<Route> routes)
     {
         JsonObject paths = [];
         foreach (Route route in routes)
-            (paths[route.Path.Replace("**", "")] ??= new JsonObject())[route.Method.ToLowerInvariant()] =
-                Describe(route);
+        {
+            JsonNode path = paths[route.Path.Replace("**", "")] ??= new JsonObject();
+            string method = route.Method.ToLowerInvariant();
+            path[method] = Describe(route, method);
+            // Every GET has a HEAD, but only these are of use to a program.
+            if (route.IsVersionedRead) path[Head] = Describe(route, Head);
+        }
         return new JsonObject
         {
             ["openapi"] = "3.1.0",
@@ -46,58 +57,66 @@ internal sealed class OpenApiDocument
             ["paths"] = paths,
             ["components"] = new JsonObject
             {
-                ["schemas"] = _schemas,
+                ["schemas"] = _schemas.Components,
                 ["securitySchemes"] =
                     new JsonObject { ["token"] = new JsonObject { ["type"] = "http", ["scheme"] = "bearer" } },
             },
         };
     }
 
-    private JsonObject Describe(Route route)
+    private JsonObject Describe(Route route, string method)
     {
         Parameter[] inPath = route.Path.Contains('{') ? [new("key", "The key, which may have slashes.")] : [];
         var operation = new JsonObject
         {
-            ["operationId"] = route.Method.ToLowerInvariant() + string.Concat(route.Path.Replace("/v1", "")
+            ["operationId"] = method + string.Concat(route.Path.Replace("/v1", "")
                 .Split(['/', '-', '.', '{', '}', '*'], StringSplitOptions.RemoveEmptyEntries)
                 .Select(word => char.ToUpperInvariant(word[0]) + word[1..])),
-            ["summary"] = route.Summary,
+            ["summary"] = method == Head ? "Gives the status and the headers of GET." : route.Summary,
             ["tags"] = new JsonArray(route.Right.ToString().ToLowerInvariant()),
             ["parameters"] = new JsonArray([.. inPath.Select(one => Describe(one, "path")),
                 .. route.Query.Select(one => Describe(one, "query")),
                 .. route.Headers.Select(one => Describe(one, "header"))]),
-            ["responses"] = new JsonObject
-            {
-                [route.Answer is null ? "204" : "2XX"] = Content("Success.", route.Answer),
-                ["default"] = Content("A failure. `outcome` is `not-written` or `unknown`.", typeof(Problem)),
-            },
+            ["responses"] = Responses(route, hasContent: method != Head),
         };
-        if (route.Body is not null) operation["requestBody"] = Content("The request.", route.Body);
+        if (route.Body is null) return operation;
+        JsonObject body = Content("The request.", route.Body);
+        body["required"] = true;
+        operation["requestBody"] = body;
         return operation;
     }
 
-    private JsonObject Content(string description, object? content)
+    /// <remarks>NSwag writes a range such as 2XX into its code as if it were a number.</remarks>
+    private JsonObject Responses(Route route, bool hasContent)
     {
-        var described = new JsonObject { ["description"] = description };
-        if (content is string media) described["content"] = new JsonObject { [media] = new JsonObject() };
-        if (content is Type type)
+        var responses = new JsonObject
         {
-            described["content"] = new JsonObject
-            {
-                [type == typeof(Problem) ? "application/problem+json" : "application/json"] =
-                    new JsonObject { ["schema"] = new JsonObject { ["$ref"] = AddSchema(type) } },
-            };
-        }
-        return described;
+            [route.Answer is null ? "204" : "200"] =
+                Content("Success.", hasContent ? route.Answer : null, route.AnswerHeaders),
+        };
+        if (route.MayContinue) responses["202"] = Content("The work continues.", route.Answer);
+        if (route.IsVersionedRead)
+            responses["304"] = Content("`If-None-Match` names the stored version.", null, route.AnswerHeaders);
+        responses["default"] = Content(
+            "A failure. `outcome` is `not-written` or `unknown`.", hasContent ? typeof(Problem) : null, RetryAfter);
+        return responses;
     }
 
-    private string AddSchema(Type type)
+    private JsonObject Content(string description, object? content, params Parameter[] headers)
     {
-        string place = $"#/components/schemas/{NameOf(type)}";
-        _schemas[NameOf(type)] ??= JsonNode.Parse(Wire.Json.GetJsonSchemaAsNode(type, new JsonSchemaExporterOptions
+        var described = new JsonObject { ["description"] = description };
+        if (headers.Length > 0)
+            described["headers"] = new JsonObject(headers.Select(one => KeyValuePair.Create(one.Name,
+                (JsonNode?)new JsonObject { ["description"] = one.Description, ["schema"] = SchemaOf(one) })));
+        if (content is null) return described;
+        (string media, JsonObject schema) = content switch
         {
-            TreatNullObliviousAsNonNullable = true,
-        }).ToJsonString().Replace("\"$ref\":\"#", $"\"$ref\":\"{place}"));
-        return place;
+            Type type => (type == typeof(Problem) ? "application/problem+json" : Json, _schemas.Of(type)),
+            Json => (Json, []),
+            "text/plain" => ("text/plain", new JsonObject { ["type"] = "string" }),
+            _ => ((string)content, new JsonObject { ["type"] = "string", ["format"] = "binary" }),
+        };
+        described["content"] = new JsonObject { [media] = new JsonObject { ["schema"] = schema } };
+        return described;
     }
 }

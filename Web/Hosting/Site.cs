@@ -8,8 +8,11 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Raft.Web;
 
 /// <summary>Maps the routes and the page. Every request passes the gate, and every failure becomes a problem.</summary>
-internal sealed partial class Site(Backend backend, Gate gate)
+internal sealed partial class Site(Backend backend, Gate gate, RequestMemory memory)
 {
+    /// <summary>Whether no other routes or files are served below the site's path.</summary>
+    public bool IsAlone { get; init; }
+
     public RouteGroupBuilder Map(IEndpointRouteBuilder endpoints, string path)
     {
         RouteGroupBuilder group = endpoints.MapGroup(path);
@@ -19,10 +22,22 @@ internal sealed partial class Site(Backend backend, Gate gate)
         foreach (Route route in api.Concat(PageFiles.Routes))
         {
             IEndpointConventionBuilder endpoint =
-                group.MapMethods(route.Path, [route.Method], context => ServeAsync(context, route, logger));
+                group.MapMethods(route.Path, route.Methods, context => ServeAsync(context, route, logger));
+            endpoint.WithMetadata(NoOutputCache.Metadata);
             if (gate.PolicyOf(route.Right) is { } policy) endpoint.RequireAuthorization(policy);
         }
+        MapMistakes(group, api.Concat(PageFiles.Routes));
         return group;
+    }
+
+    private static Task AnswerAsync(HttpResponse response, Problem problem)
+    {
+        Protect(response.Headers);
+        response.StatusCode = problem.Status;
+        if (problem.Status == StatusCodes.Status401Unauthorized) response.Headers.WWWAuthenticate = "Bearer";
+        if (problem.Status is StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable)
+            response.Headers.RetryAfter = "1";
+        return response.WriteAsJsonAsync(problem, Wire.Json, "application/problem+json");
     }
 
     private static void Protect(IHeaderDictionary headers)
@@ -31,6 +46,26 @@ internal sealed partial class Site(Backend backend, Gate gate)
         headers.XContentTypeOptions = "nosniff";
         headers.ContentSecurityPolicy = "default-src 'none'; frame-ancestors 'none'; sandbox";
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
+    }
+
+    /// <summary>Answers an unknown route or method. Their order lets the application's own routes go first.</summary>
+    private void MapMistakes(RouteGroupBuilder group, IEnumerable<Route> all)
+    {
+        foreach (IGrouping<string, Route> path in all.GroupBy(route => route.Path).Where(path => IsOwn(path.Key)))
+        {
+            string allowed = string.Join(", ", path.SelectMany(route => route.Methods));
+            group.Map(path.Key, context =>
+            {
+                context.Response.Headers.Allow = allowed;
+                return AnswerAsync(context.Response,
+                    new Problem(405, "BadArgument", $"This route takes only {allowed}.", Problem.NotWritten));
+            }).WithOrder(int.MaxValue - 1);
+        }
+        group.Map(IsAlone ? "/{**rest}" : "/v1/{**rest}", context => AnswerAsync(context.Response,
+                Refusal.NotFound("There is no such route. /v1/openapi.json lists them.").Problem))
+            .WithOrder(int.MaxValue - 1);
+
+        bool IsOwn(string path) => IsAlone || path.StartsWith("/v1/", StringComparison.Ordinal);
     }
 
     private List<Route> ListRoutes(IEndpointRouteBuilder endpoints)
@@ -51,10 +86,12 @@ internal sealed partial class Site(Backend backend, Gate gate)
     private async Task ServeAsync(HttpContext context, Route route, ILogger logger)
     {
         Protect(context.Response.Headers);
+        NoOutputCache.Apply(context);
         try
         {
             gate.Admit(context, route);
-            await route.ServeAsync(new Call(context, route, () => gate.Admit(context, route)));
+            using var call = new Call(context, route, memory, () => gate.Admit(context, route));
+            await route.ServeAsync(call);
         }
         catch (Exception) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -69,11 +106,7 @@ internal sealed partial class Site(Backend backend, Gate gate)
                     route.Right == Right.Read ? Problem.NotWritten : Problem.Unknown);
             }
             context.Response.Clear();
-            Protect(context.Response.Headers);
-            context.Response.StatusCode = problem.Status;
-            if (problem.Status == StatusCodes.Status401Unauthorized)
-                context.Response.Headers.WWWAuthenticate = "Bearer";
-            await context.Response.WriteAsJsonAsync(problem, Wire.Json, "application/problem+json");
+            await AnswerAsync(context.Response, problem);
         }
     }
 

@@ -19,9 +19,13 @@ internal sealed class WebServer(WebApplication application) : IAsyncDisposable
 
     private const int MostConnections = 1000;
 
+    /// <summary>What a connection buffers while its request waits for memory. Kestrel's default is 1 MiB.</summary>
+    private const int ReadAheadBytes = 64 << 10;
+
     public string Address => application.Urls.First();
 
-    /// <param name="services">Has the parts of a <see cref="Backend"/>.</param>
+    /// <param name="services">Has the parts of a <see cref="Backend"/>, and in tests a <see cref="RequestMemory"/>.
+    /// </param>
     /// <exception cref="IOException">The port is in use.</exception>
     public static async Task<WebServer> StartAsync(IServiceProvider services, Gate gate, IPEndPoint endpoint,
         ILoggerFactory loggers, Action<ListenOptions>? configure = null)
@@ -34,14 +38,15 @@ internal sealed class WebServer(WebApplication application) : IAsyncDisposable
             server.Limits.MaxRequestHeadersTotalSize = HeaderBytes;
             server.Limits.MaxConcurrentConnections = MostConnections;
             server.Listen(endpoint, listener => configure?.Invoke(listener));
-        });
+        }).UseSockets(sockets => sockets.MaxReadBufferSize = ReadAheadBytes);
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, OwnedLifetime>()
             .AddSingleton(loggers.CreateLogger<Site>())
             .Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(2));
         WebApplication application = builder.Build();
         try
         {
-            new Site(Backend.Of(services), gate).Map(application, "");
+            RequestMemory memory = services.GetService<RequestMemory>() ?? RequestMemory.OfProcess;
+            new Site(Backend.Of(services), gate, memory) { IsAlone = true }.Map(application, "");
             await application.StartAsync();
             return new WebServer(application);
         }

@@ -13,6 +13,7 @@ internal sealed class KeyRoutes(Backend backend)
 
     private static readonly Parameter Freshness = new("consistency", "`linearizable` (default), `lease` or `stale`.");
     private static readonly Parameter Ttl = new("ttl", "After so many seconds the key expires.", "number");
+    private static readonly Parameter TimeLeft = new("Time-To-Live", "The seconds until the key expires.", "number");
 
     public IEnumerable<Route> All =>
     [
@@ -34,10 +35,11 @@ internal sealed class KeyRoutes(Backend backend)
             new("GET", path, Right.Read, $"Reads a value. The ETag is its version.{more}", GetAsync)
             {
                 Query = [.. key, Freshness], Headers = headers, Answer = Binary,
+                AnswerHeaders = [Parameter.ETag, TimeLeft],
             },
             new("PUT", path, Right.Write, $"Sets a value. The ETag is its new version.{more}", PutAsync)
             {
-                Query = [.. key, Ttl], Headers = headers, Body = Binary,
+                Query = [.. key, Ttl], Headers = headers, Body = Binary, AnswerHeaders = [Parameter.ETag],
             },
             new("DELETE", path, Right.Write, $"Removes a key, if it exists.{more}", DeleteAsync)
             {
@@ -73,7 +75,7 @@ internal sealed class KeyRoutes(Backend backend)
             await backend.Store.ReadAsync(KeyOf(call), new ReadOptions(Consistency: ConsistencyOf(call)), call.Token)
             ?? throw Refusal.NotFound("There is no such key.");
         if (row.TimeLeft is { } left)
-            call.Response.Headers["Time-To-Live"] = left.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
+            call.Response.Headers[TimeLeft.Name] = left.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
         if (!conditions.IsNotModified(call.Response, row.Version)) await call.AnswerStoredAsync(row.Value, Binary);
     }
 
@@ -85,7 +87,7 @@ internal sealed class KeyRoutes(Backend backend)
                 ? seconds
                 : 0);
         StoreLimits limits = await backend.Store.GetLimitsAsync(call.Token) ?? new StoreLimits();
-        byte[] value = await call.ReadBodyAsync(limits.MaxValueBytes);
+        ReadOnlyMemory<byte> value = await call.ReadBodyAsync(limits.MaxValueBytes);
         call.Response.Headers.ETag = Preconditions.TagOf(await WriteAsync(call, key, put => put.Put(key, value, life)));
     }
 

@@ -88,7 +88,10 @@ internal sealed class WatchRoute(Backend backend, CancellationToken stopping)
                 call.Admit();
                 bool hasNext = next.IsCompleted;
                 if (hasNext && !await next) return;
+                if (hasNext) await call.ReserveAsync(changes.Current.Value.Length, alwaysWaits: true);
                 await SendAsync(call, hasNext ? Format(changes.Current) : ":\n\n", running.Token);
+                call.Release();
+                if (HttpMethods.IsHead(call.Request.Method)) return;
                 if (hasNext) next = changes.MoveNextAsync().AsTask();
             }
         }

@@ -10,14 +10,20 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Web;
 
 /// <summary>One request, with checked access to its parts.</summary>
-internal sealed class Call
+internal sealed class Call : IDisposable
 {
+    /// <summary>The server copies all that it is given before it waits for the caller.</summary>
+    private const int WriteBytes = 64 << 10;
+
     private readonly Dictionary<string, byte[]> _query = [];
+    private readonly RequestMemory _memory;
+    private RequestMemory.Share? _share;
+    private long _reservedBytes = RequestMemory.FreeBytes;
 
     /// <param name="admit">Throws if the caller has lost its right.</param>
-    public Call(HttpContext context, Route route, Action admit)
+    public Call(HttpContext context, Route route, RequestMemory memory, Action admit)
     {
-        (Context, Admit) = (context, admit);
+        (Context, _memory, Admit) = (context, memory, admit);
         foreach (
             QueryStringEnumerable.EncodedNameValuePair pair in new QueryStringEnumerable(Request.QueryString.Value))
         {
@@ -57,10 +63,11 @@ internal sealed class Call
         ? Text($"{name}Base64") is null ? bytes : throw Refusal.BadArgument($"Give {name} or {name}Base64, not both.")
         : Wire.Bytes(name, null, Text($"{name}Base64"));
 
-    public bool Flag(string name) => Text(name) switch
+    /// <remarks>Python writes <c>True</c>.</remarks>
+    public bool Flag(string name) => Text(name)?.ToUpperInvariant() switch
     {
-        null or "false" => false,
-        "" or "true" => true,
+        null or "FALSE" => false,
+        "" or "TRUE" => true,
         _ => throw Refusal.BadArgument($"{name} must be true or false."),
     };
 
@@ -68,24 +75,56 @@ internal sealed class Call
         : long.TryParse(text, NumberStyles.None, null, out long number) && number >= least && number <= most ? number
         : throw Refusal.BadArgument($"{name} must be a whole number from {least} to {most}.");
 
-    public async Task<byte[]> ReadBodyAsync(int mostBytes)
+    /// <summary>Waits until this request may hold so many bytes in memory.</summary>
+    /// <exception cref="Refusal">The server is too busy. So call this before anything is written.</exception>
+    public async ValueTask ReserveAsync(long bytes, bool alwaysWaits = false)
+    {
+        if (bytes <= _reservedBytes) return;
+        // Requests that wait while they hold a share could wait for each other.
+        Release();
+        _share = await _memory.TakeAsync(bytes, Context.Abort, alwaysWaits, Token);
+        _reservedBytes = bytes;
+    }
+
+    /// <summary>Returns the reserved memory, except for the bytes that are still in use.</summary>
+    public void Release(long keptBytes = 0)
+    {
+        _share?.ShrinkTo(keptBytes);
+        _reservedBytes = Math.Clamp(keptBytes, RequestMemory.FreeBytes, _reservedBytes);
+    }
+
+    public void Dispose() => _share?.Dispose();
+
+    public async Task<ReadOnlyMemory<byte>> ReadBodyAsync(int mostBytes)
     {
         if (Request.Headers.ContentEncoding is [_, ..] coding && coding != "identity")
             throw new Refusal(415, "BadArgument", "A body must not be compressed.");
         if (Context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
             server.MaxRequestBodySize = (2L * mostBytes) + (1 << 16);
-        var body = new ArrayBufferWriter<byte>();
-        while (!(Request.ContentLength > mostBytes))
+        if (Request.ContentLength > mostBytes) throw TooLarge();
+        await ReserveAsync(Request.ContentLength ?? 0);
+        var body = new ArrayBufferWriter<byte>((int)Math.Max(1, Request.ContentLength ?? 0));
+        while (true)
         {
             ReadResult read = await Request.BodyReader.ReadAsync(Token);
-            bool fits = body.WrittenCount + read.Buffer.Length <= mostBytes;
-            if (fits)
+            try
+            {
+                long length = body.WrittenCount + read.Buffer.Length;
+                if (length > mostBytes) throw TooLarge();
+                // The body has no stated length, or the application's middleware decompresses it.
+                if (length > _reservedBytes) await ReserveAsync(mostBytes);
                 foreach (ReadOnlyMemory<byte> part in read.Buffer) body.Write(part.Span);
-            Request.BodyReader.AdvanceTo(read.Buffer.End);
-            if (!fits) break;
-            if (read.IsCompleted) return body.WrittenSpan.ToArray();
+            }
+            finally
+            {
+                Request.BodyReader.AdvanceTo(read.Buffer.End);
+            }
+            if (read.IsCompleted) break;
         }
-        throw new Refusal(413, "BodyTooLarge", $"The body of this request may have at most {mostBytes} bytes.");
+        Release(body.WrittenCount);
+        return body.WrittenMemory;
+
+        Refusal TooLarge() => new(413, "BodyTooLarge", $"The body of this request may have at most {mostBytes} bytes.");
     }
 
     /// <remarks>A form cannot send this media type, and a script of another site must ask first.</remarks>
@@ -100,7 +139,10 @@ internal sealed class Call
     {
         (Response.ContentType, Response.ContentLength) = (mediaType, bytes.Length);
         Response.Headers.ContentDisposition = "attachment";
-        await Response.Body.WriteAsync(bytes, Token);
+        if (HttpMethods.IsHead(Request.Method)) return;
+        await ReserveAsync(bytes.Length);
+        for (int at = 0; at < bytes.Length; at += WriteBytes)
+            await Response.Body.WriteAsync(bytes.Slice(at, Math.Min(WriteBytes, bytes.Length - at)), Token);
     }
 
     /// <summary>Answers with a page of rows, each of which has a key to go on from.</summary>
@@ -109,12 +151,19 @@ internal sealed class Call
         List<T> rows = [];
         (long total, int limit) = (0, Limit);
         ReadOnlyMemory<byte> last = default;
+        string? next = null;
         await foreach ((ReadOnlyMemory<byte> key, int bytes, T row) in all.WithCancellation(Token))
         {
-            if (rows.Count == limit || total >= Limits.PageBytes) return new Paged<T>(rows, PlaceOf(last));
+            if (rows.Count == limit || total >= Limits.PageBytes)
+            {
+                next = PlaceOf(last);
+                break;
+            }
             rows.Add(row);
             (total, last) = (total + key.Length + bytes, key);
+            if (total > RequestMemory.FreeBytes) await ReserveAsync(Limits.PageBytes);
         }
-        return new Paged<T>(rows);
+        Release(total);
+        return new Paged<T>(rows, next);
     }
 }

@@ -26,6 +26,16 @@ internal sealed record Route(string Method, string Path, Right Right, string Sum
     /// <summary>Like <see cref="Body"/>; null for an answer without content.</summary>
     public object? Answer { get; init; }
 
+    public Parameter[] AnswerHeaders { get; init; } = [];
+
+    /// <summary>Whether it answers 202 if its work continues after the answer.</summary>
+    public bool MayContinue { get; init; }
+
+    /// <summary>Whether it answers 304 to a caller that has the stored version.</summary>
+    public bool IsVersionedRead => Method == "GET" && AnswerHeaders.Contains(Parameter.ETag);
+
+    public string[] Methods => Method == "GET" ? ["GET", "HEAD"] : [Method];
+
     public static Route Get<T>(string path, string summary, Func<Call, Task<T>> read, params Parameter[] query) =>
         new("GET", path, Right.Read, summary, async call => await call.AnswerAsync(await read(call)))
         {
@@ -45,6 +55,8 @@ internal sealed record Parameter(string Name, string Description, string Type = 
     public static readonly Parameter IfMatch = new("If-Match", "The version that must be stored, in quotes, or `*`.");
 
     public static readonly Parameter IfNoneMatch = new("If-None-Match", "`*`, or a version that must not be stored.");
+
+    public static readonly Parameter ETag = new("ETag", "The version, in quotes.");
 
     /// <summary>The two ways to give any bytes.</summary>
     public static Parameter[] Bytes(string name, string description) =>

@@ -12,6 +12,8 @@ namespace Orleans.Raft.Web;
 /// <remarks>Bytes are a member X with text if they are UTF-8, and a member XBase64 otherwise.</remarks>
 internal static class Wire
 {
+    private const int MostDetailLength = 500;
+
     public static readonly JsonSerializerOptions Json = new(JsonSerializerOptions.Strict)
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
@@ -79,11 +81,27 @@ internal static class Wire
     {
         try
         {
+            RequireFewItems(json);
             return JsonSerializer.Deserialize<T>(json, Shallow) ?? throw new JsonException("It is null.");
         }
         catch (JsonException failure)
         {
-            throw Refusal.BadArgument($"The JSON does not fit this request. {failure.Message}");
+            // The message quotes a member's name, which can be as long as the body.
+            throw Refusal.BadArgument("The JSON does not fit this request. "
+                + string.Concat(failure.Message.EnumerateRunes().Take(MostDetailLength)));
+        }
+    }
+
+    /// <summary>Counts before any object is made: three bytes of JSON can become an object of eighty.</summary>
+    private static void RequireFewItems(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = Limits.JsonDepth });
+        for (int items = 0; reader.Read();)
+        {
+            // Requests have lists only as members of their outermost object.
+            if (reader is { CurrentDepth: 2, TokenType: not (JsonTokenType.EndObject or JsonTokenType.EndArray) }
+                && ++items > Limits.Operations)
+                throw Refusal.BadArgument($"A request has at most {Limits.Operations} conditions and writes.");
         }
     }
 }

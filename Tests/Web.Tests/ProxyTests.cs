@@ -1,0 +1,103 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Text.Json.Nodes;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Web.Tests;
+
+/// <summary>Puts nginx with <c>deploy/nginx/orleans-raft.conf</c> before the <c>Silo</c> program.</summary>
+public sealed class ProxyTests : IDisposable
+{
+    private const string Name = "raft.example";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("orleans-raft-web-").FullName;
+    private readonly int _siloPort = Ports.FreePort(), _port = Ports.FreePort();
+    private Process? _nginx;
+
+    private string Host => $"Host: {Name}:{_port}";
+
+    public void Dispose()
+    {
+        _nginx?.Kill();
+        _nginx?.WaitForExit();
+        _nginx?.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    [ProgramFact("nginx")]
+    public async Task The_documented_nginx_keeps_keys_and_serves_a_browser()
+    {
+        using var silo = SiloProcess.Start("one",
+            SiloCommand("--http", $"{_siloPort}", "--hosts", $"other.example, {Name}"),
+            Path.Combine(_directory, "log"));
+        await silo.Ready.WaitAsync(Wait.Deadline);
+        await StartNginxAsync();
+        using var api = new Api($"http://127.0.0.1:{_port}");
+
+        await WriteKeysAsync(api);
+        string large = new('v', 1 << 20), origin = $"Origin: http://{Name}:{_port}";
+        string writes = $$"""{"writes":[{"key":"x","value":"{{large}}"},{"key":"y","value":"{{large}}"}]}""";
+        Assert.Equal("200", (await api.SendAsync("POST /v1/txn", writes, Host, origin)).Result);
+        Assert.Equal("200", (await api.SendAsync("GET /", null, Host)).Result);
+        Assert.Equal(403, (await api.SendAsync("PUT /v1/kv/x", "1", Host, "Origin: http://evil.example")).Status);
+        Assert.Contains("--hosts", (await api.SendAsync("PUT /v1/kv/x", "1", "Host: evil.example")).Text);
+
+        using HttpResponseMessage watch = await api.OpenAsync("GET /v1/watch?prefix=w", null, Host);
+        using var events = new StreamReader(await watch.Content.ReadAsStreamAsync());
+        await Wait.UntilAsync(async () => await events.ReadLineAsync().WaitAsync(Wait.Deadline) == "event: start");
+    }
+
+    [Theory]
+    [InlineData("http://raft.example", true)]
+    [InlineData("raft.example:8080", true)]
+    [InlineData("raft.example", false)]
+    public async Task A_silo_refuses_hosts_that_would_have_no_effect(string hosts, bool hasHttp)
+    {
+        using var silo = SiloProcess.Start("one",
+            SiloCommand(["--hosts", hosts, .. hasHttp ? new[] { "--http", $"{_siloPort}" } : []]),
+            Path.Combine(_directory, "log"));
+        Assert.Contains("ERR BadOption: OrleansRaft:Hosts (--hosts)",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => silo.Ready.WaitAsync(Wait.Deadline))).Message);
+    }
+
+    private async Task WriteKeysAsync(Api api)
+    {
+        string[] paths =
+        [
+            "a/b", "a//b", "a///b/", "/a", "//", "http://example.org//x", "a%2F%2Fc", "a%252Fb", "a%3Fb%23c+d%20",
+            "a/./b", "a/c/../b", string.Concat(Enumerable.Repeat("%C3%A9", 2048)),
+        ];
+        foreach (string path in paths)
+            Assert.Equal((path, "204"), (path, (await api.SendAsync($"PUT /v1/kv/{path}", path, Host)).Result));
+        foreach (string path in paths) Assert.Equal(path, (await api.SendAsync($"GET /v1/kv/{path}", null, Host)).Text);
+        JsonArray rows = (await api.SendAsync("GET /v1/scan?end=~", null, Host)).Json["rows"]!.AsArray();
+        Assert.Equal(paths[..^1].Select(Uri.UnescapeDataString).Order(StringComparer.Ordinal),
+            rows.Select(row => $"{row!["key"]}"));
+    }
+
+    private ProcessStartInfo SiloCommand(params string[] more) => ProgramFiles.Command(ProgramFiles.Find("Silo"),
+    [
+        "--name", "one", "--nodes", "one", "--data", Path.Combine(_directory, "store"),
+        "--silo-port", $"{Ports.FreePort()}", "--gateway-port", $"{Ports.FreePort()}", .. more,
+    ]);
+
+    private async Task StartNginxAsync()
+    {
+        string server = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "deploy/nginx/orleans-raft.conf"))
+            .Replace("127.0.0.1:8080", $"127.0.0.1:{_siloPort}").Replace("listen 80;", $"listen 127.0.0.1:{_port};");
+        string folders = string.Concat(new[] { "client_body", "proxy", "fastcgi", "uwsgi", "scgi" }
+            .Select(kind => $"{kind}_temp_path {kind}; "));
+        string file = Path.Combine(_directory, "nginx.conf"), log = Path.Combine(_directory, "nginx.log");
+        File.WriteAllText(file, "daemon off; master_process off; pid nginx.pid; events {}\n"
+            + $"http {{ access_log off; {folders}\n{server}}}\n");
+        // A single process keeps the user of the tests, and a kill leaves no worker behind.
+        _nginx = Process.Start(ProgramFactAttribute.Find("nginx")!, ["-p", _directory, "-c", file, "-e", log]);
+        await Wait.UntilAsync(() =>
+        {
+            if (_nginx.HasExited) Assert.Fail(File.ReadAllText(log));
+            return Task.FromResult(IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+                .Contains(new IPEndPoint(IPAddress.Loopback, _port)));
+        });
+    }
+}
