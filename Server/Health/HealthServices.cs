@@ -11,7 +11,8 @@ internal static class HealthServices
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
         .AddSingleton<Extensions.IStateEditor, Client.RemoteStateEditor>()
-        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>();
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>()
+        .AddHealthChecks().AddCheck<CaughtUpCheck>("orleans-raft-caught-up", tags: ["ready"]);
 
     /// <summary>Passes the store to the health service once Orleans has created it. A probe must not create the store:
     /// that would fix the silo's address before the silo has read the membership table.</summary>

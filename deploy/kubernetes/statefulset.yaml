@@ -10,7 +10,6 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  minReadySeconds: 10
   selector:
     matchLabels:
       app.kubernetes.io/name: orleans-raft
@@ -85,10 +84,13 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # An update stops the next pod as soon as this one is ready, which takes about 10 s of passed probes.
+          # minReadySeconds cannot do this: Kubernetes 1.33 ignores it with Parallel.
           readinessProbe:
             httpGet: { path: /health/caught-up, port: health }
             periodSeconds: 2
             timeoutSeconds: 5
+            successThreshold: 6
             failureThreshold: 3
           # The memory holds the cache of rows: see docs/operate/sizing.md. A CPU limit would delay heartbeats.
           resources:

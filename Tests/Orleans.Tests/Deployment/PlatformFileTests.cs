@@ -86,6 +86,36 @@ public sealed class PlatformFileTests
         }
     }
 
+    /// <summary>Kubernetes 1.33 ignores minReadySeconds with Parallel, so only the probe can delay an update.</summary>
+    [Theory]
+    [InlineData("statefulset.yaml")]
+    [InlineData("application/storing-silos.yaml")]
+    public void A_pod_with_data_is_ready_only_after_ten_seconds_of_passed_probes(string file)
+    {
+        V1StatefulSetSpec silos = ((V1StatefulSet)Load<object>(file)[0]).Spec;
+        V1Probe ready = silos.Template.Spec.Containers.Single().ReadinessProbe;
+        Assert.Null(silos.MinReadySeconds);
+        Assert.Equal(10, (ready.SuccessThreshold - 1) * ready.PeriodSeconds);
+    }
+
+    [Theory]
+    [InlineData("statefulset.yaml")]
+    [InlineData("application/storing-silos.yaml")]
+    [InlineData("application/other-silos.yaml")]
+    public void Pods_meet_the_restricted_level_of_Pod_Security(string file)
+    {
+        object owner = Load<object>(file)[0];
+        V1PodSpec pod = ((owner as V1StatefulSet)?.Spec.Template ?? ((V1Deployment)owner).Spec.Template).Spec;
+        V1Container silo = pod.Containers.Single();
+        Assert.True(pod.SecurityContext is
+            { RunAsNonRoot: true, RunAsUser: > 0, SeccompProfile.Type: "RuntimeDefault", Sysctls: null });
+        Assert.True(silo.SecurityContext is
+            { AllowPrivilegeEscalation: false, Privileged: null, Capabilities: { Drop: ["ALL"], Add: null } });
+        Assert.True(pod is { HostNetwork: null, HostPID: null, HostIPC: null, InitContainers: null });
+        Assert.All(silo.Ports, port => Assert.Null(port.HostPort));
+        Assert.All(pod.Volumes ?? [], volume => Assert.True(volume.EmptyDir is not null || volume.Secret is not null));
+    }
+
     [Fact]
     public void The_systemd_unit_sets_only_known_options() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
         .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0]));

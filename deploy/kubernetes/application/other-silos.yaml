@@ -16,7 +16,12 @@ spec:
     spec:
       terminationGracePeriodSeconds: 30
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        fsGroup: 1654
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: silo
           image: my-app
@@ -43,6 +48,10 @@ spec:
           resources:
             requests: { cpu: "1", memory: 512Mi }
             limits: { memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

@@ -20,7 +20,12 @@ spec:
     spec:
       terminationGracePeriodSeconds: 30
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        fsGroup: 1654
+        seccompProfile:
+          type: RuntimeDefault
       # One silo for each machine. Remove this to try it on fewer than three machines.
       affinity:
         podAntiAffinity:
@@ -52,14 +57,20 @@ spec:
             httpGet: { path: /health/live, port: web }
             timeoutSeconds: 5
             failureThreshold: 6
+          # An update stops the next pod as soon as this one is ready: caught up for about 10 s.
           readinessProbe:
             httpGet: { path: /health, port: web }
             periodSeconds: 2
             timeoutSeconds: 5
+            successThreshold: 6
           # The memory holds the cache of rows: see docs/operate/sizing.md.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
   volumeClaimTemplates:
