@@ -10,14 +10,35 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
     /// <summary>A call testifies for at most this many groups, so that it cannot hold up the node loop.</summary>
     internal const int MostWitnesses = 4096;
 
-    public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) =>
-        ToMessage(await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
+    public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch)
+    {
+        // A client has one batch in flight for each group, so its small ones cannot pile up.
+        bool isLarge = batch?.Length > CallMemory.SmallBytes;
+        using CallMemory.Share? share = isLarge ? TryReserve(batch!.Length) : null;
+        return ToMessage(isLarge && share is null
+            ? CallMemory.Busy
+            : await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
+    }
 
     public Task<BundleReplyMessage> ExecuteMany(byte kind, uint[] groups, byte[][] batches) =>
-        RunOnLoopAsync(() => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches));
+        RunOnLoopAsync(batches, () => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches));
 
     public Task<WitnessReplyMessage> ReadAndTestify(uint[] groups, byte[][] batches, uint[] askedAbout) =>
-        RunOnLoopAsync(() => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)));
+        RunOnLoopAsync(batches, () => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)));
+
+    private Task<T> RunOnLoopAsync<T>(byte[][]? batches, Func<Task<T>> bundle)
+    {
+        long bytes = 0;
+        foreach (byte[]? batch in batches ?? []) bytes += batch?.Length ?? 0;
+        return bytes > CallMemory.SmallBytes ? RunLargeAsync(bytes, bundle) : RunOnLoopAsync(bundle);
+    }
+
+    private async Task<T> RunLargeAsync<T>(long bytes, Func<Task<T>> bundle)
+    {
+        using CallMemory.Share share =
+            TryReserve(bytes) ?? throw new KvGrainException("Unavailable", CallMemory.WhyRefused);
+        return await RunOnLoopAsync(bundle);
+    }
 
     // A bundle runs on the node loop, so that all batches are delivered before any of their replicas runs. The batches
     // then share network frames and a disk flush.

@@ -9,11 +9,17 @@ internal sealed partial class KvGrain
     private const int MaxReadKeys = 10_000;
     private const int MaxReadBytes = 16 << 20;
 
-    /// <summary>Limits how much memory a call can use before it detects that its result is too large.</summary>
+    /// <summary>Limits how many values a call reads after its result has become too large.</summary>
     private const int ReadsAtOnce = 128;
 
     public Task<KvVersionedValue?> Read(byte[] key, KvFamily family, KvConsistency consistency) =>
-        GuardAsync(() => ReadRowAsync(key, family, consistency));
+        GuardAsync(async () =>
+    {
+        using CallMemory.Share share = Reserve(SizeOf(key));
+        KvVersionedValue? row = await ReadRowAsync(key, family, consistency);
+        CountResult(share, row?.Value.Length ?? 0);
+        return row;
+    });
 
     public Task<KvVersionedValue?[]> ReadMany(byte[][] keys, KvFamily family, KvConsistency consistency) =>
         GuardAsync(async () =>
@@ -24,22 +30,28 @@ internal sealed partial class KvGrain
                 $"There are {keys.Length} keys; one call reads at most {MaxReadKeys}.");
         var rows = new List<KvVersionedValue?>(keys.Length);
         long bytes = 0;
-        foreach (byte[][] part in keys.Chunk(ReadsAtOnce))
+        using CallMemory.Share share = Reserve(keys.Sum(key => SizeOf(key)));
+        foreach (byte[][] part in keys.Chunk(ReadsAtOnce)) rows.AddRange(await Task.WhenAll(part.Select(CountAsync)));
+        return rows.ToArray();
+
+        // Each value is counted as it arrives, so that none is kept beyond the limits.
+        async Task<KvVersionedValue?> CountAsync(byte[] key)
         {
-            KvVersionedValue?[] found = await Task.WhenAll(part.Select(key => ReadRowAsync(key, family, consistency)));
-            bytes += found.Sum(row => row?.Value.LongLength ?? 0);
-            if (bytes > MaxReadBytes)
+            if (await ReadRowAsync(key, family, consistency) is not { } row) return null;
+            if (Interlocked.Add(ref bytes, row.Value.Length) > MaxReadBytes)
                 throw new KeyValueArgumentException("BatchTooLarge",
                     $"The values have more than {MaxReadBytes} bytes; read fewer keys in one call.");
-            rows.AddRange(found);
+            CountResult(share, row.Value.Length);
+            return row;
         }
-        return rows.ToArray();
     });
 
     public Task<KvTransactionResult> Commit(KvTransaction transaction) => GuardAsync(async () =>
     {
         if (transaction is null)
             throw new KeyValueArgumentException("BadArgument", "The transaction is null; nothing was changed.");
+        using CallMemory.Share share = Reserve(transaction.Conditions.Sum(one => SizeOf(one.Key, one.Value))
+            + transaction.Writes.Sum(one => SizeOf(one.Key, one.Value)));
         TransactionResult result = await Translate(transaction).CommitAsync();
         return new KvTransactionResult(result.Conflict is { } conflict
             ? new KvConflict(conflict.Condition, Payload.Of(conflict.Key), conflict.Version)

@@ -10,41 +10,56 @@ namespace Orleans.Raft.Grains;
 /// Serves clients on their gateway's silo: the client library with <see cref="Execute"/>, and applications with the
 /// other calls.
 /// </summary>
+/// <param name="gateway">Null if the silo does not use <c>Orleans.Raft.Server</c>.</param>
 [StoreGrain("kv")]
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name), KnowsVersions]
-internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store)
+internal sealed partial class KvGrain(
+    SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store, GatewayLoad? gateway = null)
     : Grain, IKvGrain
 {
     private const int MaxPageRows = 10_000;
     private const int MaxPageBytes = 1 << 20;
+
+    /// <summary>What a call costs beside its keys and values, and what each condition and write costs.</summary>
+    private const int CallBytes = 512, ItemBytes = 128;
+
     private const string Answered = nameof(GroupReplyStatus.Answered);
 
     public Task Put(byte[] key, byte[] value, KvFamily family) =>
-        GuardAsync(() => store.Client.PutAsync(key, value, (ColumnFamily)family));
+        GuardAsync(SizeOf(key, value), () => store.Client.PutAsync(key, value, (ColumnFamily)family));
 
     public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => GuardAsync(async () =>
-        await store.Client.GetAsync(key, new ReadOptions((ColumnFamily)family, (Consistency)consistency)) is { } value
-            ? Payload.Of(value)
-            : null);
+    {
+        using CallMemory.Share share = Reserve(SizeOf(key));
+        var options = new ReadOptions((ColumnFamily)family, (Consistency)consistency);
+        if (await store.Client.GetAsync(key, options) is not { } value) return null;
+        CountResult(share, value.Length);
+        return Payload.Of(value);
+    });
 
     public Task Delete(byte[] key, KvFamily family) =>
-        GuardAsync(() => store.Client.DeleteAsync(key, (ColumnFamily)family));
+        GuardAsync(SizeOf(key), () => store.Client.DeleteAsync(key, (ColumnFamily)family));
 
     public Task Append(byte[] key, byte[] suffix, KvFamily family) =>
-        GuardAsync(() => store.Client.AppendAsync(key, suffix, (ColumnFamily)family));
+        GuardAsync(SizeOf(key, suffix), () => store.Client.AppendAsync(key, suffix, (ColumnFamily)family));
 
     public Task<KvCompareAndSetResult> CompareAndSet(byte[] key, byte[]? expected, byte[]? replacement,
         KvFamily family) => GuardAsync(async () =>
     {
+        using CallMemory.Share share = Reserve(SizeOf(key, expected, replacement));
         CompareAndSetResult result =
             await store.Client.CompareAndSetAsync(key, expected, replacement, (ColumnFamily)family);
+        // Only a mismatch has a value, and it has changed nothing.
+        if (result.Current is { } found) CountResult(share, found.Length);
         return new KvCompareAndSetResult(result.Applied, result.Current is { } current ? Payload.Of(current) : null);
     });
 
-    public Task Batch(KvWrite[] writes) => GuardAsync(() => writes is null || Array.IndexOf(writes, null) >= 0
-        ? throw new KeyValueArgumentException("BadArgument", "The batch, or one of its writes, is null; nothing was changed.")
-        : store.Client.BatchAsync(
-            [.. writes.Select(w => new WriteOperation(w.Key, w.Value, (ColumnFamily)w.Family))]));
+    public Task Batch(KvWrite[] writes) => GuardAsync(writes?.Sum(write => SizeOf(write?.Key, write?.Value)) ?? 0, () =>
+        writes is null || Array.IndexOf(writes, null) >= 0
+            ? throw new KeyValueArgumentException(
+                "BadArgument", "The batch, or one of its writes, is null; nothing was changed.")
+            : store.Client.BatchAsync(
+                [.. writes.Select(w => new WriteOperation(w.Key, w.Value, (ColumnFamily)w.Family))]));
 
     public Task<KvPage> Scan(KvScan scan) => GuardAsync(async () =>
     {
@@ -52,6 +67,7 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         if (scan.PageRows is < 1 or > MaxPageRows)
             throw new KeyValueArgumentException("BadArgument",
                 $"PageRows is {scan.PageRows}; it must be 1 to {MaxPageRows}.");
+        using CallMemory.Share share = Reserve(SizeOf(scan.Start, scan.End));
         var rows = new List<KvRow>();
         int bytes = 0;
         // Read one extra row to find out whether another page follows.
@@ -67,6 +83,7 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
                 return new KvPage([.. rows], scan.Reverse
                     ? scan with { End = rows[^1].Key }
                     : scan with { Start = Payload.Of(row.Key) });
+            CountResult(share, size);
             rows.Add(new KvRow(Payload.Of(row.Key), Payload.Of(row.Value)));
             bytes += size;
         }
@@ -85,14 +102,37 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
         : throw new KeyValueArgumentException("BadArgument",
             "The range, or one of its bounds, is null; nothing was changed. Pass an empty array for an open bound.");
 
+    private static long SizeOf(byte[]? key, byte[]? value = null, byte[]? other = null) =>
+        ItemBytes + (key?.LongLength ?? 0) + (value?.LongLength ?? 0) + (other?.LongLength ?? 0);
+
+    /// <summary>Adds a part of a read's result to the call's memory.</summary>
+    /// <exception cref="UnavailableException">The result is large, and the silo has no memory for it.</exception>
+    private void CountResult(CallMemory.Share share, long bytes)
+    {
+        if (!share.TryGrow(bytes) || (share.Bytes > CallMemory.SmallBytes && gateway is { HasTooManyReplies: true }))
+            throw new UnavailableException(CallMemory.WhyRefused);
+    }
+
+    /// <exception cref="UnavailableException">The silo's memory for calls is in use.</exception>
+    private CallMemory.Share Reserve(long bytes) =>
+        TryReserve(bytes) ?? throw new UnavailableException(CallMemory.WhyRefused);
+
+    private CallMemory.Share? TryReserve(long bytes)
+    {
+        gateway?.NoteStarted(CallBytes + bytes);
+        return store.Memory.TryTake(CallBytes + bytes);
+    }
+
     /// <summary>
     /// Converts the store's exceptions to <c>KvGrainException</c>, which every Orleans client can deserialize.
     /// </summary>
-    private static async Task GuardAsync(Func<Task> call, [CallerMemberName] string operation = "")
+    /// <param name="bytes">The size of the arguments.</param>
+    private async Task GuardAsync(long bytes, Func<Task> call, [CallerMemberName] string operation = "")
     {
         RequestMeasurement measured = RequestMetrics.Begin(operation);
         try
         {
+            using CallMemory.Share share = Reserve(bytes);
             await call();
             measured.End(Answered);
         }

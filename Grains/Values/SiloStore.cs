@@ -11,12 +11,14 @@ internal sealed class SiloStore : IAsyncDisposable
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SiloNodes _nodes;
+    private readonly GatewayLoad? _gateway;
     private readonly RequestJoiner _joiner;
     private readonly SiloConnection _forRestore;
 
-    public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime)
+    public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime,
+        GatewayLoad? gateway = null)
     {
-        _nodes = nodes;
+        (_nodes, _gateway) = (nodes, gateway);
         var connection = new SiloConnection(nodes, routes, grains);
         _forRestore = new SiloConnection(nodes, routes, grains) { IsForRestore = true };
         _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
@@ -34,6 +36,9 @@ internal sealed class SiloStore : IAsyncDisposable
 
     public BundleServer Bundles { get; }
 
+    /// <summary>A waiting call holds its arguments twice: as they came, and encoded.</summary>
+    public CallMemory Memory { get; } = new(CallMemory.HeapBytes / 10);
+
     /// <summary>Runs the calls of applications, with sessions of its own.</summary>
     public KvClient Client { get; }
 
@@ -41,14 +46,26 @@ internal sealed class SiloStore : IAsyncDisposable
 
     public OpenWatches Watches { get; }
 
+    private bool HasTooManyReplies => _gateway is { HasTooManyReplies: true };
+
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
-    public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request) =>
-        RequestMetrics.AreOn ? MeasureAsync(group, request, leader: null) : _joiner.ExecuteAsync(group, request);
+    public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
+    {
+        Task<GroupReply> reply =
+            RequestMetrics.AreOn ? MeasureAsync(group, request, leader: null) : _joiner.ExecuteAsync(group, request);
+        return HasTooManyReplies
+            && request.Kind is RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead
+            ? WithoutLargeAnswersAsync(reply)
+            : reply;
+    }
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
     /// <summary>Makes a client that reaches the store while the silo holds all others back.</summary>
     public KvClient CreateRestoreClient() => CreateClient(_forRestore);
+
+    private static async Task<GroupReply> WithoutLargeAnswersAsync(Task<GroupReply> reading) =>
+        await reading is { Answers.Length: <= CallMemory.SmallBytes } small ? small : CallMemory.Busy;
 
     private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
         TaskScheduler.Default, _nodes.Options.Client,
@@ -63,7 +80,7 @@ internal sealed class SiloStore : IAsyncDisposable
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
         if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || _nodes.WhyHeldBack is not null
-            || _nodes.FindReplica(group) is not var (node, replica)
+            || HasTooManyReplies || _nodes.FindReplica(group) is not var (node, replica)
             || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });
         return RequestMetrics.AreOn ? MeasureAsync(group, request, replica) : replica.ExecuteAsync(request);

@@ -27,6 +27,14 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     private readonly HashSet<Type> _dataCalls = [];
     private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
     private GrainId _client;
+    private bool _hasPreamble;
+    private long _refusedBytesLeft;
+
+    /// <summary>Whether the silo has no access rules, so that a client may use any id.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>Null to pass calls of any size.</summary>
+    public LargeCalls? LargeCalls { get; init; }
 
     public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
     {
@@ -64,6 +72,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
                 }
                 input.AdvanceTo(Pass(read.Buffer, output, access), read.Buffer.End);
                 if ((await output.FlushAsync(ended)).IsCompleted || read.IsCompleted) break;
+                if (LargeCalls is { } large) await large.PaceAsync(ended);
             }
             await output.CompleteAsync();
         }
@@ -79,24 +88,49 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <returns>Where the first incomplete message begins.</returns>
     private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
     {
-        if (_client.IsDefault)
+        if (!_hasPreamble)
         {
-            if (OrleansPreamble.Find(bytes, serializer) is not { } preamble) return bytes.Start;
-            Copy(preamble.Bytes, output);
-            bytes = bytes.Slice(preamble.Bytes.End);
-            _client = preamble.Client;
+            if (FindPreamble(bytes) is not { } preamble) return bytes.Start;
+            Copy(preamble, output);
+            bytes = bytes.Slice(preamble.End);
+            _hasPreamble = true;
         }
+        DropRefused(ref bytes);
         while (OrleansMessage.Find(bytes, limits) is { } message)
         {
-            if (!message.IsFrom(_client, serializer))
+            if (!IsOpen && !message.IsFrom(_client, serializer))
                 throw new InvalidDataException("it sent a message in the name of another sender");
             // Responses need no check: they come from the client's observers and do not invoke any method.
-            if (access == Access.Administration || message.IsResponse || Check(message) is not { } refusal)
+            Exception? refusal = message.IsResponse ? null : LargeCalls?.Check(message);
+            if (refusal is null && !message.IsComplete) break;
+            if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message);
+            if (refusal is null)
+            {
                 Copy(message.Bytes, output);
-            else if (message.AwaitsResponse) output.Write(message.Fail(refusal, serializer));
-            bytes = bytes.Slice(message.Bytes.End);
+                bytes = bytes.Slice(message.Bytes.End);
+                continue;
+            }
+            if (message.AwaitsResponse) output.Write(message.Fail(refusal, serializer));
+            _refusedBytesLeft = message.Length;
+            DropRefused(ref bytes);
         }
         return bytes.Start;
+    }
+
+    private ReadOnlySequence<byte>? FindPreamble(ReadOnlySequence<byte> bytes)
+    {
+        if (IsOpen) return OrleansPreamble.FindBytes(bytes);
+        if (OrleansPreamble.Find(bytes, serializer) is not { } preamble) return null;
+        _client = preamble.Client;
+        return preamble.Bytes;
+    }
+
+    /// <summary>Drops the bytes of a refused message as they arrive.</summary>
+    private void DropRefused(ref ReadOnlySequence<byte> bytes)
+    {
+        long dropped = Math.Min(_refusedBytesLeft, bytes.Length);
+        _refusedBytesLeft -= dropped;
+        bytes = bytes.Slice(dropped);
     }
 
     private Exception? Check(OrleansMessage message)

@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Orleans.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Codecs;
 using Orleans.Serialization.Invocation;
 using Orleans.Serialization.Session;
+using Orleans.Serialization.WireProtocol;
 
 namespace Orleans.Raft.Server;
 
@@ -12,7 +15,11 @@ namespace Orleans.Raft.Server;
 /// One message of Orleans' protocol. On the wire it consists of the header length and the body length (4 bytes each,
 /// little-endian), the header, and the body. The header begins with flags, the call number, the sender and the target.
 /// </summary>
-internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, ReadOnlySequence<byte> Body, int Flags)
+/// <param name="Bytes">As much of the message as has arrived.</param>
+/// <param name="Body">As much of the body as has arrived.</param>
+/// <param name="BodyBytes">The length of the whole body.</param>
+internal readonly record struct OrleansMessage(
+    ReadOnlySequence<byte> Bytes, ReadOnlySequence<byte> Body, int Flags, int BodyBytes)
 {
     private const int LengthsBytes = 8;
     private const int DirectionMask = 0xF << 16;
@@ -23,7 +30,14 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
 
     public bool AwaitsResponse => (Flags & DirectionMask) == RequestDirection;
 
-    /// <summary>The first message in <paramref name="bytes"/>; null if it has not fully arrived.</summary>
+    public bool IsComplete => Body.Length == BodyBytes;
+
+    public long Length => Bytes.Length - Body.Length + BodyBytes;
+
+    /// <summary>
+    /// The first message in <paramref name="bytes"/>; null until a small message has fully arrived, or enough of a
+    /// large one to tell its type.
+    /// </summary>
     /// <exception cref="InvalidDataException">Its lengths are beyond the limits.</exception>
     public static OrleansMessage? Find(ReadOnlySequence<byte> bytes, MessagingOptions limits)
     {
@@ -33,10 +47,10 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
         if (header < sizeof(int) || header > limits.MaxMessageHeaderSize || (uint)body > limits.MaxMessageBodySize)
             throw new InvalidDataException(
                 $"it sent a message of invalid size, with a header of {header} bytes and a body of {body} bytes");
-        long length = (long)LengthsBytes + header + body;
-        return bytes.Length < length
+        long bodyStart = (long)LengthsBytes + header, arrived = Math.Min(body, bytes.Length - bodyStart);
+        return arrived < Math.Min(body, CallMemory.SmallBytes)
             ? null
-            : new OrleansMessage(bytes.Slice(0, length), bytes.Slice(length - body, body), flags);
+            : new OrleansMessage(bytes.Slice(0, bodyStart + arrived), bytes.Slice(bodyStart, arrived), flags, body);
     }
 
     /// <summary>Whether the sender is this client or one of its observers, whose ids begin with the client's.</summary>
@@ -53,8 +67,46 @@ internal readonly record struct OrleansMessage(ReadOnlySequence<byte> Bytes, Rea
     {
         using SerializerSession session = serializer.SessionPool.GetSession();
         var reader = Reader.Create(Body, session);
-        return Serialization.Codecs.FieldHeaderCodec.ReadFieldHeader(ref reader).FieldType;
+        return reader.ReadFieldHeader().FieldType;
     }
+
+#pragma warning disable CA1031 // Orleans fails at the same byte, and reports that to the sender.
+    /// <summary>Like <see cref="ReadBodyType"/>, but null if the type cannot be read.</summary>
+    public Type? FindBodyType(Serializer serializer)
+    {
+        try
+        {
+            return ReadBodyType(serializer);
+        }
+        catch (Exception)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Counts the body's fields at all depths, up to the first malformed one. It decodes no value.</summary>
+    public bool HasMoreFieldsThan(long most, Serializer serializer)
+    {
+        using SerializerSession session = serializer.SessionPool.GetSession();
+        var reader = Reader.Create(Body, session);
+        try
+        {
+            for (long fields = 0; reader.Position < Body.Length;)
+            {
+                Field field = reader.ReadFieldHeader();
+                if (field.IsEndBaseOrEndObject) continue;
+                if (++fields > most) return true;
+                // Skipping an object would skip its fields too.
+                if (field.WireType != WireType.TagDelimited) reader.SkipField(field);
+            }
+            return false;
+        }
+        catch (Exception)
+        {
+            return false;
+        }
+    }
+#pragma warning restore CA1031
 
     /// <summary>Builds the response that reports a failure to the sender of this request.</summary>
     public byte[] Fail(Exception failure, Serializer serializer)

@@ -19,21 +19,28 @@ internal readonly record struct OrleansPreamble(ReadOnlySequence<byte> Bytes, Gr
     public static Type Type { get; } =
         Type.GetType("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", throwOnError: true)!;
 
-    /// <summary>Reads the preamble; null if it has not fully arrived.</summary>
-    /// <exception cref="InvalidDataException">It is too long, or its id is not a random one.</exception>
-    public static OrleansPreamble? Find(ReadOnlySequence<byte> bytes, Serializer serializer)
+    /// <summary>The preamble's bytes, with its length; null if it has not fully arrived.</summary>
+    /// <exception cref="InvalidDataException">It is too long.</exception>
+    public static ReadOnlySequence<byte>? FindBytes(ReadOnlySequence<byte> bytes)
     {
         var start = new SequenceReader<byte>(bytes);
         if (!start.TryReadLittleEndian(out int length)) return null;
         if ((uint)length > MaxBytes) throw new InvalidDataException("it is not an Orleans client");
-        if (start.Remaining < length) return null;
+        return start.Remaining < length ? null : bytes.Slice(0, sizeof(int) + length);
+    }
+
+    /// <summary>Reads the preamble; null if it has not fully arrived.</summary>
+    /// <exception cref="InvalidDataException">It is too long, or its id is not a random one.</exception>
+    public static OrleansPreamble? Find(ReadOnlySequence<byte> bytes, Serializer serializer)
+    {
+        if (FindBytes(bytes) is not { } own) return null;
         using SerializerSession session = serializer.SessionPool.GetSession();
-        var reader = Reader.Create(bytes.Slice(sizeof(int), length), session);
+        var reader = Reader.Create(own.Slice(sizeof(int)), session);
         object? preamble = session.CodecProvider.GetCodec(Type).ReadValue(ref reader, reader.ReadFieldHeader());
         var client = (GrainId)Type.GetProperty("NodeIdentity")!.GetValue(preamble)!;
         // A silo's own client has an id that can be guessed. A connection with that id would get the silo's replies.
         return client.IsClient() && Guid.TryParseExact(client.Key.ToString(), "N", out _)
-            ? new OrleansPreamble(bytes.Slice(0, sizeof(int) + length), client)
+            ? new OrleansPreamble(own, client)
             : throw new InvalidDataException("its id is not that of an external client");
     }
 }

@@ -7,7 +7,7 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Registers a silo's TLS and access rules.</summary>
+/// <summary>Registers a silo's TLS, its access rules and the limits of its gateway.</summary>
 internal static class SecurityServices
 {
     /// <summary>A second call does nothing.</summary>
@@ -22,5 +22,7 @@ internal static class SecurityServices
         services.AddSingleton<IPostConfigureOptions<SiloConnectionOptions>, SiloPorts>();
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
         ProtectionReport.AddTo(services);
+        services.AddSingleton(new GatewayLoad(CallMemory.HeapBytes / 16, TimeProvider.System));
+        GatewayListener.AddTo(services);
     }
 }

@@ -2,16 +2,17 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Adds TLS and the access rules to Orleans' connections. They run after the application's own connection middleware,
-/// so that the access check sees the same bytes as Orleans.
+/// Adds TLS, the access rules and the limits of large calls to Orleans' connections. They run after the application's
+/// own connection middleware, so that the checks see the same bytes as Orleans.
 /// </summary>
-internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services)
+internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServiceProvider services)
     : IPostConfigureOptions<SiloConnectionOptions>
 {
     private const string Gateway = "gateway";
@@ -19,6 +20,7 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
     private static readonly TimeSpan GreetingLimit = TimeSpan.FromSeconds(30);
 
     private readonly SecurityLog _log = new(security.Logger);
+    private readonly CallMemory _arriving = new(CallMemory.HeapBytes / 16);
 
     public void PostConfigure(string? name, SiloConnectionOptions options)
     {
@@ -57,15 +59,20 @@ internal sealed class SiloPorts(SiloSecurity security, IServiceProvider services
         var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint,
             connection.Features.Get<TlsHandshake>(),
             await InTimeAsync(limit => ReadTokenAsync(connection, limit)));
-        if (security.Rules.Everybody == Access.Administration) await next(connection);
-        else if (caller.Access != Access.None)
-            await new CallGuard(caller, services.GetRequiredService<Serializer>(),
-                services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value, _log).RunAsync(connection, next);
-        else
+        if (caller.Access == Access.None)
         {
             _log.RefusedConnection(connection.RemoteEndPoint, Gateway, $"it has {caller.Credentials}");
             await RefuseAsync(connection, $"it refuses a client with {caller.Credentials}");
+            return;
         }
+        var serializer = services.GetRequiredService<Serializer>();
+        MessagingOptions limits = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
+        using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer);
+        await new CallGuard(caller, serializer, limits, _log)
+        {
+            IsOpen = security.Rules.Everybody == Access.Administration,
+            LargeCalls = large,
+        }.RunAsync(connection, next);
     }
 
     private static async Task<string?> ReadTokenAsync(ConnectionContext connection, CancellationToken limit)
