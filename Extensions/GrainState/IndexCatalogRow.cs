@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 /// </summary>
 internal sealed class IndexCatalogRow(IKeyValueStore store, string service, ProviderRuntime? runtime = null)
 {
-    private const int GuardsPerWrite = 512;
+    private static readonly int[][] AllBuckets = [.. Enumerable.Range(0, StateKind.Buckets).Chunk(512)];
 
     private readonly byte[] _key = IndexCatalog.KeyOf(service);
     private readonly Lock _lock = new();
@@ -17,6 +17,9 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
 
     /// <summary>The catalog, or an earlier one.</summary>
     public IndexCatalog Known => _seen.Catalog;
+
+    /// <summary>The buckets whose guards one write holds. A simulation names only those of its few states.</summary>
+    public int[][] GuardWrites { get; set; } = AllBuckets;
 
     /// <summary>The content of a kind's guards for a catalog; null if it has never had an index.</summary>
     public static byte[]? GuardOf(IndexCatalog catalog, StateKind kind)
@@ -105,7 +108,7 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
     private async Task<bool> TryWriteGuardsAsync(Seen seen, StateKind kind, CancellationToken token)
     {
         byte[] guard = GuardOf(seen.Catalog, kind)!;
-        foreach (int[] buckets in Enumerable.Range(0, StateKind.Buckets).Chunk(GuardsPerWrite))
+        foreach (int[] buckets in GuardWrites)
         {
             // Without this condition, a slow silo could give the guards an earlier epoch again.
             StoreTransaction write = store.Transaction().RequireVersion(_key, seen.Version).UseReserve();

@@ -21,7 +21,8 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         {
             var watch = Stopwatch.StartNew();
             SimulatedStorage storage = options.Storage ?? StorageOf(bug);
-            SimulationResult? result = Find(options with { Bug = bug, Storage = storage }, firstSeed, seeds);
+            bool states = options.States || NeedsStates(bug);
+            SimulationResult? result = Find(options with { Bug = bug, Storage = storage, States = states }, firstSeed, seeds);
             if (result is not null) found++;
             output.WriteLine(result is null
                 ? string.Create(CultureInfo.InvariantCulture,
@@ -33,6 +34,9 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         output.WriteLine($"{found} of {bugs.Count} bugs found");
         return found == bugs.Count;
     }
+
+    /// <summary>The bugs of grain state are the last in their list.</summary>
+    public static bool NeedsStates(FaultPoint bug) => bug >= FaultPoint.WriteIgnoresGuard;
 
     /// <summary>
     /// The kind of storage on which to look for a bug by default: disks, unless the bug needs storage that several

@@ -35,6 +35,10 @@ var engine = new Option<StoreEngine?>("--engine")
 {
     Description = "Where all nodes with disks keep their rows. Without it, most seeds mix the engines.",
 };
+var states = new Option<bool>("--states")
+{
+    Description = "Simulate an application: grain states, their indexes, their expiry and the move of their keys.",
+};
 var verbose = new Option<bool>("--verbose") { Description = "Print every event. One seed at a time." };
 var bug = new Option<string?>("--bug")
 {
@@ -44,7 +48,7 @@ var bug = new Option<string?>("--bug")
 var root = new RootCommand("Runs the real store in virtual time under faults drawn from a seed, and checks it after "
     + "every step. Exit 1 on any failure.")
 {
-    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, verbose, bug,
+    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, states, verbose, bug,
 };
 
 root.SetAction(parsed =>
@@ -64,6 +68,7 @@ root.SetAction(parsed =>
         Keep = parsed.GetValue(keep) is { } numbers ? ParseNumbers(numbers) : null,
         Storage = ParseStorage(parsed.GetValue(storage)!),
         Engine = parsed.GetValue(engine),
+        States = parsed.GetValue(states),
     };
     TimeSpan? limit = parsed.GetValue(minutes) is { } m ? TimeSpan.FromMinutes(m) : null;
     if (parsed.GetValue(bug) is { } name)

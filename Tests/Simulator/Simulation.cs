@@ -13,6 +13,7 @@ namespace Orleans.Raft.Simulator;
 public sealed class Simulation
 {
     private const double CallsPerSecond = 180;
+    private const double CallsPerSecondBesideStates = 15;
     private const int CallersPerProcess = 2;
 
     // Additional callers that only put their own keys.
@@ -34,6 +35,8 @@ public sealed class Simulation
     private readonly TransactionClients _transactions;
     private readonly BackupClient _backups;
     private readonly RangeClients _ranges;
+    private readonly StateWorld? _world;
+    private readonly StateClients? _states;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -43,13 +46,15 @@ public sealed class Simulation
         _schedule = FaultSchedule.Draw(options);
         _random = new Random(unchecked((int)(options.Seed ^ 0x51a7)));
         var engines = new EngineMix(options);
+        FaultPoints faults = options.Bug is { } bug ? new FaultPoints(bug) : default;
         _cluster = new StoreCluster(new StoreClusterOptions
         {
             Seed = options.Seed,
             Nodes = options.Nodes,
             Groups = options.Groups,
             RandomOrder = true,
-            Faults = options.Bug is { } bug ? new FaultPoints(bug) : default,
+            Faults = faults,
+            Limits = options.States ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
             LogSegmentBytes = 64 << 10,
             Storage = options.StorageUsed,
             Engine = engines.Draw,
@@ -78,10 +83,18 @@ public sealed class Simulation
         _cluster.ClientLoss = _random.NextDouble() * 0.01;
         _cluster.ReadsAnywhere = _random.NextDouble() * 0.5;
         _cluster.ReadsWithWitnesses = 0.5;
-        _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers);
+        _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers)
+        {
+            OtherKeys = options.States ? [.. StateWorld.SplitKeys] : [],
+        };
         _processes = new ClientProcesses(_cluster);
+        if (options.States)
+        {
+            _world = new StateWorld(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation);
+            _states = new StateClients(_world, new Random(_random.Next()));
+        }
         _transactions = new TransactionClients(_cluster, _workload);
-        _backups = new BackupClient(_cluster, NoteViolation);
+        _backups = new BackupClient(_cluster, NoteViolation, rows => _states?.CheckImage(rows));
         _ranges = new RangeClients(_cluster, _workload, NoteViolation);
         _faults = new FaultInjector(_cluster, _schedule, _trace, _invariants, _workload, _processes, NoteViolation,
             TimeSpan.FromMilliseconds(_random.Next(4)));
@@ -134,9 +147,11 @@ public sealed class Simulation
         _faults.Begin();
         List<Running<bool>> running = StartClients(end);
         // Backups keep groups from becoming idle, so most seeds take none.
-        if (_options.Seed % 3 == 0) running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
+        if (_options.Seed % 3 == 0 || _options.States)
+            running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         // So do range deletes, which also make the watcher of all keys start again.
         if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
+        running.AddRange(_states?.Start(end) ?? []);
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
         RunUntil(() => running.All(client => client.HasEnded), TimeSpan.FromSeconds(60), "all clients ended");
@@ -192,7 +207,8 @@ public sealed class Simulation
 
     private List<Running<bool>> StartClients(TimeSpan end)
     {
-        var pacer = new Pacer(_cluster.Time, CallsPerSecond, new Random(_random.Next()));
+        var pacer = new Pacer(
+            _cluster.Time, _options.States ? CallsPerSecondBesideStates : CallsPerSecond, new Random(_random.Next()));
         int callers = _options.Clients + Writers;
         ClientProcess[] processes = [.. Enumerable.Range(0, (callers + CallersPerProcess - 1) / CallersPerProcess)
             .Select(_ => _processes.Start())];
@@ -214,6 +230,7 @@ public sealed class Simulation
         _trace.Note("the last reads begin");
         IEnumerable<Func<Task>> lastReads =
             _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
+        if (_states is not null) lastReads = lastReads.Append(_states.CheckEndAsync);
         foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync))
         {
             if (_violations.Count > 0) return;
@@ -297,7 +314,7 @@ public sealed class Simulation
         Moves = _invariants.Moves,
         Faults = _faults.Counts,
         Situations = _invariants.Situations.Counts,
-        TransactionWork = new Dictionary<string, int>(_transactions.CountWork())
+        TransactionWork = new Dictionary<string, int>(_transactions.CountWork().Concat(_world?.Work ?? []))
         {
             ["backups"] = _backups.Backups,
             ["backups-of-changes"] = _backups.Extensions,

@@ -63,7 +63,7 @@ internal sealed record StateAddress(StateKind Kind, string Key)
     /// <summary>The row that says which index entries and which deadline the state has.</summary>
     public byte[] TiesKey => ProviderKeys.Encode($"{Path}/ties");
 
-    private int Bucket
+    public int Bucket
     {
         get
         {

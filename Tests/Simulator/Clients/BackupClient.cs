@@ -7,7 +7,8 @@ namespace Orleans.Raft.Simulator;
 
 /// <summary>Takes backups and compares replicas while the faults go on. In every backup, the accounts of transfers and
 /// those of batches must sum to zero. Every chain of changes must equal a full backup.</summary>
-internal sealed class BackupClient(StoreCluster cluster, Action<string> violation)
+/// <param name="check">Gets the rows of every backup.</param>
+internal sealed class BackupClient(StoreCluster cluster, Action<string> violation, Action<BackupRow[]> check)
 {
     private static readonly string[] AccountKinds = ["txn/account-", "txn/batch-"];
 
@@ -53,6 +54,7 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
             if (accounts.Sum(account => int.Parse(account.Value, CultureInfo.InvariantCulture)) != 0)
                 violation($"the accounts in a backup do not sum to zero: {string.Join(' ', accounts)}");
         }
+        check(all);
         Backups++;
     }
 

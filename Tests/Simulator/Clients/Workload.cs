@@ -38,6 +38,9 @@ internal sealed class Workload
 
     public IReadOnlyList<byte[]> Prefixes => _prefixes;
 
+    /// <summary>Keys of other callers, which <see cref="AnyKey"/> mostly returns if there are any.</summary>
+    public string[] OtherKeys { get; init; } = [];
+
     public static Operation Get(string key) => Operation.Get(Store, key);
 
     /// <summary>A key that nobody else writes.</summary>
@@ -45,8 +48,9 @@ internal sealed class Workload
         $"{Operation.Text(_prefixes[number % _prefixes.Length])}own-{client}-{number}");
 
     /// <summary>A key that is or could be in use; often a shared one.</summary>
-    public string AnyKey(Random random) => random.Next(2) == 0
-        ? SharedKeys[random.Next(SharedKeyCount)]
+    public string AnyKey(Random random) =>
+        OtherKeys.Length > 0 && random.Next(4) > 0 ? OtherKeys[random.Next(OtherKeys.Length)]
+        : random.Next(2) == 0 ? SharedKeys[random.Next(SharedKeyCount)]
         : OwnKey(random.Next(_callers), random.Next(1, 500));
 
     /// <summary>A scan, usually of the shared keys of one prefix, otherwise of everything between two

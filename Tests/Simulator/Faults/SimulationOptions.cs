@@ -15,6 +15,9 @@ public sealed record SimulationOptions
 
     public int Clients { get; init; } = 16;
 
+    /// <summary>Whether most of the load is an application's: grain states, their indexes and their expiry.</summary>
+    public bool States { get; init; }
+
     /// <summary>How long faults and load go on, in simulated time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(60);
 
@@ -62,6 +65,7 @@ public sealed record SimulationOptions
                     + (Faults.Count == 0 ? "none" : string.Join(',', Faults.Select(FaultSchedule.NameOf)));
             if (Storage is { } storage) arguments += $" --storage {storage.ToString().ToLowerInvariant()}";
             if (Engine is { } engine) arguments += $" --engine {engine.ToString().ToLowerInvariant()}";
+            if (States) arguments += " --states";
             if (Bug is { } bug) arguments += $" --bug {bug}";
             return Keep is null ? arguments : $"{arguments} --keep {(Keep.Count == 0 ? "none"
                 : string.Join(',', Keep.Order()))}";

@@ -1,0 +1,100 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Simulator;
+
+/// <summary>The one writer of a state, and the model of it. It moves between silos, and keeps its ETag.</summary>
+internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Random random)
+{
+    /// <summary>The writes without an answer, with the versions that they expect. Null is a clear.</summary>
+    private readonly List<(Person? Value, long Expected, TimeSpan Began)> _unanswered = [];
+
+    private RecordVersion _version;
+    private TimeSpan _writtenAt;
+    private bool _wasRefused;
+
+    public StateAddress Address => address;
+
+    /// <summary>The value that was last acknowledged or read.</summary>
+    public Person? Known { get; private set; }
+
+    public async Task CallAsync()
+    {
+        SimulatedSilo silo = world.Silos[random.Next(world.Silos.Length)];
+        await silo.TryAsync(rows => _wasRefused || random.Next(4) == 0 ? ReadAsync(rows) : ChangeAsync(silo, rows));
+    }
+
+    public async Task ReadAsync(StateRows rows)
+    {
+        StoredRecord? record = await rows.ReadAsync(address, default);
+        Person? read = record?.Value is { } bytes ? Person.Decode(bytes) : null;
+        if (read == Known && _wasRefused && read is not null)
+            world.Violation($"a write of the state {address} was refused, although it had not changed");
+        if (read != Known) Explain(read);
+        Note(read, record?.Version ?? default);
+        world.Count("state reads");
+    }
+
+    private void Explain(Person? read)
+    {
+        if (_unanswered.FindIndex(write => write.Value == read) is >= 0 and var late)
+        {
+            _writtenAt = _unanswered[late].Began;
+            _unanswered.RemoveAt(late);
+        }
+        else if (read is not null)
+        {
+            world.Violation($"the state {address} is {read}, which no write explains; it was {Known}");
+        }
+        else if (world.MayHaveExpired(Known!, _writtenAt)
+            || _unanswered.Exists(write => world.MayHaveExpired(write.Value!, write.Began)))
+        {
+            world.Count("expired states");
+        }
+        else
+        {
+            world.Violation($"the state {address} is gone, although no present rule lets {Known} expire");
+        }
+    }
+
+    private void Note(Person? value, RecordVersion version)
+    {
+        // A state can be missing again, but it never has a version again. The move of its key changes the version too.
+        if (value != Known) _unanswered.RemoveAll(write => write.Expected != 0);
+        (Known, _version, _wasRefused) = (value, version, false);
+    }
+
+    private async Task ChangeAsync(SimulatedSilo silo, StateRows rows)
+    {
+        await world.PrepareAsync(rows, address.Kind);
+        Release release = silo.Release;
+        Person? next = random.Next(8) == 0 ? null : world.NewPerson(address, random);
+        var change = new StateChange(next is null ? default(ReadOnlyMemory<byte>?) : next.Encode(), release.FactsOf(next))
+        {
+            KeepsRow = StateWorld.KeepsRows(address.Kind),
+            FactsOf = stored => release.FactsOf(Person.Decode(stored)),
+        };
+        TimeSpan began = world.Cluster.Time.Now;
+        try
+        {
+            RecordWrite write = await rows.ChangeAsync(address, _version, change, default);
+            _wasRefused = !write.Applied;
+            if (!write.Applied) return;
+            Note(next, write.Version);
+            _writtenAt = began;
+            world.Count(write.Version.HasChunks ? "large states" : "state writes");
+        }
+        catch (Exception failure) when (failure is OutcomeUnknownException || silo.HasDied(rows))
+        {
+            _unanswered.Add((next, _version.Number, began));
+        }
+        catch (TakenValueException)
+        {
+            world.Count("taken values");
+        }
+        catch (InvalidOperationException) when (!release.Indexes.Contains(Person.ByEmail))
+        {
+            // This silo lacks the unique index.
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Simulator;
+
+/// <summary>The silos and grains of one simulated application, and what they share.</summary>
+internal sealed class StateWorld : IExpiryRules
+{
+    public const string Service = "app";
+
+    /// <summary>A state of more bytes than this has chunks.</summary>
+    public const int MaxValueBytes = 8 << 10;
+
+    private const int GrainsPerKind = 4;
+
+    /// <summary>The last kind gets its first state late, so it may have to join the indexes.</summary>
+    private static readonly StateKind[] s_kinds =
+        [new(Service, "Default", "user", "s"), new(Service, "Keeping", "user", "s"), new(Service, "Default", "late", "s")];
+
+    private readonly HashSet<StateKind> _noted = [s_kinds[0], s_kinds[1]];
+    private readonly HashSet<StateKind> _prepared = [s_kinds[0], s_kinds[1]];
+
+    /// <summary>When a sweep was last given each rule.</summary>
+    private readonly Dictionary<int, TimeSpan> _ruleUsedAt = [];
+
+    private int _writes;
+
+    public StateWorld(
+        StoreCluster cluster, ClientProcesses processes, FaultPoints faults, Random random, Action<string> violation)
+    {
+        (Cluster, Violation) = (cluster, violation);
+        var runtime = new ProviderRuntime(cluster.Time, cluster.Scheduler, random.NextInt64) { Faults = faults };
+        int[][] guards = [.. Addresses.Select(address => address.Bucket).Distinct().Chunk(2)];
+        Silos = [.. Enumerable.Range(0, 3).Select(_ => new SimulatedSilo(processes.Start(), client =>
+            new StateRows(client, Service, () => Task.FromResult(IsUpgraded), runtime) { Catalog = { GuardWrites = guards } }))];
+        Grains = [.. Addresses.Select(address => new SimulatedGrain(this, address, new Random(random.Next())))];
+    }
+
+    public static StateAddress[] Addresses { get; } = [.. s_kinds.SelectMany(kind => Enumerable.Range(0, GrainsPerKind)
+        .Select(key => new StateAddress(kind, $"{key}") { OldHash = (uint)key }))];
+
+    /// <summary>Keys at which a split parts the rows that change together.</summary>
+    public static IEnumerable<string> SplitKeys =>
+    [
+        .. Addresses.SelectMany(address => new[] { address.RowKey, address.TiesKey, address.OldRowKey })
+            .Select(key => ProviderKeys.Describe(key)),
+        ChunkSet.ChunkPrefix, ChunkSet.ChunkPrefix + "8", ChunkSet.MarkerPrefix, StateDeadline.QueueOf(Service),
+        .. Enumerable.Range(1, 6).SelectMany(id => new[] { "", "entries/c", "marks/" }
+            .Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
+    ];
+
+    public StoreCluster Cluster { get; }
+
+    public Action<string> Violation { get; }
+
+    public SimulatedSilo[] Silos { get; }
+
+    public SimulatedGrain[] Grains { get; }
+
+    public Dictionary<string, int> Work { get; } = StateClients.AllWork.ToDictionary(work => work, _ => 0);
+
+    /// <summary>Until this is set, the states have the keys of 0.2.0.</summary>
+    public bool IsUpgraded { get; set; }
+
+    /// <summary>Once the unique index exists, grains also try the emails of others.</summary>
+    public bool HasUniqueIndex { get; set; }
+
+    /// <summary>The kinds that a silo finds when it adds an index.</summary>
+    public string[] Kinds => [.. s_kinds.Where(_noted.Contains).Select(kind => kind.Prefix)];
+
+    /// <summary>Null while the silos differ.</summary>
+    public ExpiryRule? AgreedRule => Silos.Select(silo => silo.Release.Rule).Distinct().ToArray() switch
+    {
+        [0] => ExpiryRule.Never,
+        [var rule] => new(value => Person.Decode(value).LifeBy(rule), ReadsState: true),
+        _ => null,
+    };
+
+    public static bool KeepsRows(StateKind kind) => kind.Provider == "Keeping";
+
+    public static bool IsLate(StateKind kind) => kind == s_kinds[^1];
+
+    public void Count(string work) => Work[work]++;
+
+    public Person NewPerson(StateAddress address, Random random)
+    {
+        StateAddress owner = HasUniqueIndex && random.Next(3) == 0 ? Addresses[random.Next(2 * GrainsPerKind)] : address;
+        return new Person(++_writes, $"{(char)('a' + random.Next(5))}", $"{owner.Key}@{owner.Kind.Type}.{owner.Kind.Provider}",
+            random.Next(3) == 0 ? random.Next(50, 1000) : 0,
+            random.Next(IsUpgraded ? 16 : 4) == 0 ? random.Next(MaxValueBytes, 2 * MaxValueBytes) : 0);
+    }
+
+    /// <summary>Does what a silo does before it first writes a kind.</summary>
+    public async Task PrepareAsync(StateRows rows, StateKind kind)
+    {
+        if (_prepared.Contains(kind)) return;
+        _noted.Add(kind);
+        foreach (IndexShape shape in new[] { Person.ByTeam, Person.ByEmail })
+            await new IndexAdder(rows).AddAsync(shape, [kind.Prefix], creates: false, default);
+        _prepared.Add(kind);
+    }
+
+    /// <summary>Whether a sweep has had a rule at a time when that rule let the state go.</summary>
+    public bool MayHaveExpired(Person? person, TimeSpan writtenAt) =>
+        _ruleUsedAt.Any(rule => writtenAt + person?.LifeBy(rule.Key) <= rule.Value);
+
+    public ValueTask<ExpiryRule?> FindAsync(StateKind kind, CancellationToken token)
+    {
+        if (AgreedRule is not null) _ruleUsedAt[Silos[0].Release.Rule] = Cluster.Time.Now;
+        return new(AgreedRule);
+    }
+
+    public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => Task.FromResult(true);
+}
