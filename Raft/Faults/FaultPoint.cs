@@ -612,7 +612,7 @@ internal enum FaultPoint
     LoadAfterRestore,
 
     /// <summary>
-    /// A state's write does not require its guard. Breaks: a ready index has exactly the entries of its states.
+    /// A state's write does not require its guard. Breaks: no write misses an index.
     /// </summary>
     WriteIgnoresGuard,
 

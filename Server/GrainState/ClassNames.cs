@@ -36,13 +36,14 @@ internal sealed class ClassNames(SiloStates states)
     private async Task<string> ReadOrChooseAsync(Type type, CancellationToken token)
     {
         (string own, string alias) = ($"{type}", AliasOf(type));
-        if (alias == own) return own;
         IKeyValueStore store = states.Rows.Store;
         byte[] key = IndexCatalog.AliasKeyOf(states.Rows.Service, alias);
         while (true)
         {
             if (await store.GetAsync(key, default, token) is { } row)
                 return RowFormat.Read(key, row, reader => reader.ReadString());
+            // A class without an alias has a row only if a later build has renamed it, and was rolled back.
+            if (alias == own) return own;
             StoredIndex[] indexes = (await states.Rows.Catalog.ReadAsync(token)).Indexes;
             // The alias may be the former name. If it is not, and 0.3.0 has run last, only the states show that name.
             string name = (Array.Find(indexes, index => index.Shape.Class == own)

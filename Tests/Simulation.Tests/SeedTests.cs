@@ -52,6 +52,19 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
         SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 3, Groups = 1 }, output);
 
+    /// <summary>Runs seeds until the application has done every kind of its work.</summary>
+    [Fact]
+    public void No_violation_with_grain_states()
+    {
+        List<string> unseen = [.. StateClients.AllWork];
+        for (ulong seed = 301; unseen.Count > 0 && seed < 301 + MostSeeds; seed++)
+        {
+            SimulationResult run = SeedRun.RequireOk(Short with { Seed = seed, States = true }, output);
+            unseen.RemoveAll(work => run.TransactionWork[work] > 0);
+        }
+        Assert.Empty(unseen);
+    }
+
     private static IEnumerable<string> Unseen(List<SimulationResult> runs) => FaultSchedule.Names.Keys
         .Concat(Situations.All).Concat(runs[0].TransactionWork.Keys)
         .Except(runs.SelectMany(run => run.Faults.Keys).Select(FaultSchedule.NameOf))
@@ -67,12 +80,14 @@ public class FreshSeedTests(ITestOutputHelper output)
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void No_violation_with_a_fresh_seed(int number)
+    [InlineData(5, true)]
+    [InlineData(6, true)]
+    public void No_violation_with_a_fresh_seed(int number, bool states = false)
     {
         ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
         output.WriteLine($"fresh seed {seed} (run {number})");
         var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
-        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Duration = duration }, output);
+        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Duration = duration, States = states }, output);
     }
 }
 

@@ -86,6 +86,12 @@ public sealed record SimulationResult
             // Overlapping faults can block all clients for 15 seconds.
             double share = Math.Clamp((Options.Duration.TotalSeconds - 15) / 45, 0, 1);
             int kinds = Math.Min(4, Options.Faults.Count);
+            if (Options.States)
+            {
+                return TransactionWork["state writes"] is var writes && writes < 200 * share
+                    ? $"only {writes} states were written"
+                    : null;
+            }
             if (WritesAcknowledged < 1000 * share) return $"only {WritesAcknowledged} writes were acknowledged";
             if (InHistory < 1200 * share) return $"the history has only {InHistory} operations";
             if (OutcomesUnknown * 10 * share > InHistory)

@@ -114,6 +114,77 @@ public sealed class RolloutTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task Several_plans_are_committed_as_one_or_not_at_all()
+    {
+        StateRows rows = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: true);
+        StoredIndex index = await BuildAsync(rows, shape);
+        Refusal? clash = (await CommitAsync(("a", "same"), ("b", "same")))[0].Refusal;
+        Assert.Equal((1, Reason.UniqueValue), (clash?.Plan, clash?.Reason));
+        Assert.All(await CommitAsync(("a", "one"), ("b", "two")), write => Assert.True(write.Applied));
+        Refusal? exists = (await CommitAsync(("c", "three"), ("a", "four")))[0].Refusal;
+        Assert.Equal((1, Reason.Record), (exists?.Plan, exists?.Reason));
+        Assert.Equal((("one two", 0), null), (await EntriesAsync(index), await ReadAsync(rows, "c")));
+
+        async Task<RecordWrite[]> CommitAsync(params (string Key, string Text)[] writes) => await rows.Records.CommitAsync(
+            await Task.WhenAll(writes.Select(async write =>
+                (await rows.PlanAsync(Address(write.Key), default, ChangeOf(write.Text, shape), null, default)).Record)),
+            default);
+    }
+
+    [Fact]
+    public async Task A_new_unique_value_waits_for_the_build_and_an_old_one_does_not()
+    {
+        StateRows rows = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: true);
+        await WriteAsync(rows, "cold", "taken");
+        RecordVersion version = (await WriteAsync(rows, "warm", "own")).Version;
+        await new IndexAdder(rows).AddAsync(shape, [Kind.Prefix], creates: true, default);
+
+        Task<RecordWrite> thief = WriteAsync(rows, "a", "taken", default, shape);
+        Task<RecordWrite> honest = WriteAsync(rows, "b", "free", default, shape);
+        Assert.True((await WriteAsync(rows, "warm", "own", version, shape)).Applied);
+        StoredIndex index = await BuildAsync(rows, shape);
+        await Assert.ThrowsAsync<TakenValueException>(() => thief);
+        Assert.Equal((true, IndexStage.Ready), ((await honest).Applied, index.Stage));
+    }
+
+    [Fact]
+    public async Task An_index_stays_ready_when_a_kind_without_states_joins_it_and_no_other()
+    {
+        StateRows rows = Rows();
+        var shape = new IndexShape("class", "text", IsUnique: true);
+        await BuildAsync(rows, shape);
+        StateKind empty = Kind with { Name = "empty" }, used = Kind with { Name = "used" };
+        await rows.ChangeAsync(new(used, "a"), default, ChangeOf("text", known: null), default);
+        await new IndexAdder(rows).AddAsync(shape, [empty.Prefix], creates: false, default);
+        Assert.Equal(IndexStage.Ready, rows.Catalog.Known.Find(shape)!.Stage);
+        await new IndexAdder(rows).AddAsync(shape, [used.Prefix], creates: false, default);
+        Assert.Equal(IndexStage.Building, rows.Catalog.Known.Find(shape)!.Stage);
+    }
+
+    [Fact]
+    public async Task A_deadline_of_0_3_0_is_put_off_by_the_present_rule_and_dropped_without_one()
+    {
+        StateRows rows = Rows();
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        await WriteAsync(rows, "a", "text");
+        long stamp = RecordHead.StampOf((await cluster.Store.GetAsync(Address("a").RowKey))!.Value.Span);
+        TiesChange ties = await TiesChange.BeginAsync(cluster.Store, Address("a"), default);
+        ties.SetDeadline(new StateDeadline(now, now, stamp, KeepsRow: false));
+        await ties.AddTo(new WritePlan()).CommitAsync(cluster.Store, default);
+
+        Assert.Equal((1, "text"), await SweepAsync(null, hours: 1));
+        Assert.Equal((0, "text"), await SweepAsync(new(_ => TimeSpan.FromHours(2), ReadsState: true), hours: 1));
+        Assert.Equal((0, "text"), await SweepAsync(ExpiryRule.Never, hours: 3));
+        Assert.Equal(0, await cluster.Store.CountAsync(KeyRange.Prefix(StateDeadline.QueueOf(_service))));
+
+        async Task<(long Left, string? State)> SweepAsync(ExpiryRule? rule, int hours) => (
+            (await new StateExpiry(rows, new OneRule(rule)).SweepAsync(now.AddHours(hours), default)).Left,
+            await ReadAsync(rows, "a"));
+    }
+
+    [Fact]
     public async Task A_build_takes_several_pages()
     {
         StateRows rows = Rows();
@@ -169,12 +240,14 @@ public sealed class RolloutTests(SharedCluster cluster)
 
     /// <param name="known">An index over the whole value.</param>
     private Task<RecordWrite> WriteAsync(
-        StateRows rows, string key, string? text, RecordVersion expected = default, IndexShape? known = null)
+        StateRows rows, string key, string? text, RecordVersion expected = default, IndexShape? known = null) =>
+        rows.ChangeAsync(Address(key), expected, ChangeOf(text, known), default);
+
+    private static StateChange ChangeOf(string? text, IndexShape? known)
     {
-        StateChange change = text is null
+        return text is null
             ? new(null, StateFacts.None)
             : new(Encoding.UTF8.GetBytes(text), FactsOf(Encoding.UTF8.GetBytes(text))) { FactsOf = FactsOf };
-        return rows.ChangeAsync(Address(key), expected, change, default);
 
         StateFacts FactsOf(ReadOnlyMemory<byte> value) =>
             known is null ? StateFacts.None : new(new Dictionary<IndexShape, byte[][]> { [known] = [value.ToArray()] });
@@ -194,4 +267,11 @@ public sealed class RolloutTests(SharedCluster cluster)
             .Select(row => ProviderKeys.Describe(row.Key[index.Entries(_service).Length..]).Split('\0')[0])
             .ToListAsync()),
         await cluster.Store.CountAsync(KeyRange.Prefix(index.Marks(_service))));
+
+    private sealed class OneRule(ExpiryRule? rule) : IExpiryRules
+    {
+        public ValueTask<ExpiryRule?> FindAsync(StateKind kind, CancellationToken token) => new(rule);
+
+        public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => Task.FromResult(true);
+    }
 }

@@ -17,7 +17,7 @@ internal sealed class StateWorld : IExpiryRules
 
     /// <summary>The last kind gets its first state late, so it may have to join the indexes.</summary>
     private static readonly StateKind[] s_kinds =
-        [new(Service, "Default", "user", "s"), new(Service, "Keeping", "user", "s"), new(Service, "Default", "late", "s")];
+        [new(Service, "Default", "user", "s"), new(Service, "Keeping", "guest", "s"), new(Service, "Default", "late", "s")];
 
     private readonly HashSet<StateKind> _noted = [s_kinds[0], s_kinds[1]];
     private readonly HashSet<StateKind> _prepared = [s_kinds[0], s_kinds[1]];
@@ -87,7 +87,7 @@ internal sealed class StateWorld : IExpiryRules
     public Person NewPerson(StateAddress address, Random random)
     {
         StateAddress owner = HasUniqueIndex && random.Next(3) == 0 ? Addresses[random.Next(2 * GrainsPerKind)] : address;
-        return new Person(++_writes, $"{(char)('a' + random.Next(5))}", $"{owner.Key}@{owner.Kind.Type}.{owner.Kind.Provider}",
+        return new Person(++_writes, $"{(char)('a' + random.Next(5))}", $"{owner.Key}@{owner.Kind.Type}",
             random.Next(3) == 0 ? random.Next(50, 1000) : 0,
             random.Next(IsUpgraded ? 16 : 4) == 0 ? random.Next(MaxValueBytes, 2 * MaxValueBytes) : 0);
     }

@@ -1,0 +1,55 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization.TypeSystem;
+
+namespace Orleans.Raft.Providers.Tests;
+
+internal enum Expiry
+{
+    None,
+    AfterADay,
+
+    /// <summary>A customer that has left goes at once.</summary>
+    WhenLeft,
+}
+
+/// <summary>One build of the team's application.</summary>
+/// <param name="IsRenamed">Whether it has <see cref="Buyer"/> in place of <see cref="Customer"/>.</param>
+internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTeamIndex, Expiry Expiry)
+{
+    /// <summary>Changes one or two things.</summary>
+    public TeamBuild Next(Random random) => Change(random).Change(random) is var next && next != this ? next : Change(random);
+
+    public void Configure(ISiloBuilder silo)
+    {
+        silo.Services.AddSingleton(this).AddSingleton<TypeResolver>(new Without(IsRenamed ? typeof(Customer) : typeof(Buyer)));
+        if (IsRenamed) AddRules<Buyer>(silo);
+        else AddRules<Customer>(silo);
+    }
+
+    private TeamBuild Change(Random random) => random.Next(4) switch
+    {
+        0 => this with { IsRenamed = !IsRenamed },
+        1 => this with { HasEmailIndex = !HasEmailIndex },
+        2 => this with { HasTeamIndex = !HasTeamIndex },
+        _ => this with { Expiry = (Expiry)(((int)Expiry + random.Next(1, 3)) % 3) },
+    };
+
+    private void AddRules<T>(ISiloBuilder silo) where T : ICustomerState
+    {
+        if (HasEmailIndex) silo.AddStateIndex<T>("email", state => state.Get().Email, unique: true);
+        if (HasTeamIndex) silo.AddStateIndex<T>("team", state => state.Get().Team);
+        if (Expiry == Expiry.AfterADay) silo.AddStateExpiry<T>(TimeSpan.FromDays(1));
+        if (Expiry == Expiry.WhenLeft) silo.AddStateExpiry<T>(state => state.Get().HasLeft ? TimeSpan.Zero : null);
+    }
+
+    /// <summary>Hides the class that this build would not have.</summary>
+    private sealed class Without(Type hidden) : TypeResolver
+    {
+        private readonly CachedTypeResolver _all = new();
+
+        public override Type ResolveType(string name) =>
+            TryResolveType(name, out Type type) ? type : throw new TypeLoadException($"There is no type '{name}'.");
+
+        public override bool TryResolveType(string name, out Type type) => _all.TryResolveType(name, out type!) && type != hidden;
+    }
+}

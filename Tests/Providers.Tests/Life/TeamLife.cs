@@ -1,0 +1,170 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.TestingHost;
+using Xunit.Abstractions;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Three silos that get new builds one by one, and the model of their customers.</summary>
+internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsyncDisposable
+{
+    private const int Customers = 10;
+    private const int Teams = 3;
+
+    private readonly Dictionary<int, CustomerFacts> _model = [];
+
+    /// <summary>The customers that had left while all running silos had the rule for that.</summary>
+    private readonly HashSet<int> _mayExpire = [];
+
+    /// <summary>Those of them that a silo with the rule has written since then.</summary>
+    private readonly HashSet<int> _mustExpire = [];
+
+    private InProcessTestCluster _cluster = null!;
+    private TeamBuild _starting = null!;
+    private int _writes;
+
+    private IEnumerable<TeamBuild> Builds => _cluster.Silos.Select(BuildOf);
+
+    private StateRows Rows => _cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>().Rows;
+
+    public static async Task<TeamLife> BeginAsync(TeamBuild build, Random random, ITestOutputHelper output)
+    {
+        var life = new TeamLife(random, output) { _starting = build };
+        life._cluster = SharedCluster.Build(3, silo => life._starting.Configure(silo), _ => { });
+        await life._cluster.DeployAsync();
+        output.WriteLine($"start with {build}");
+        await life.WorkAsync();
+        return life;
+    }
+
+    /// <param name="silos">How many silos get the build at most.</param>
+    public async Task DeployAsync(TeamBuild build, int silos = int.MaxValue)
+    {
+        _starting = build;
+        foreach (InProcessSiloHandle silo in _cluster.Silos.Where(one => BuildOf(one) != build).Take(silos).ToArray())
+        {
+            output.WriteLine($"deploy {build}");
+            _mustExpire.Clear();
+            NoteExpiry(_cluster.Silos.Except([silo]).Select(BuildOf));
+            await _cluster.RestartSiloAsync(silo);
+            await Wait.UntilAsync(() => Task.FromResult(_cluster.Silos.All(KnowsAll)));
+            NoteExpiry(Builds);
+            await WorkAsync();
+        }
+        if (!Builds.Any(one => one.HasEmailIndex)) await DropAsync("email");
+        if (!Builds.Any(one => one.HasTeamIndex)) await DropAsync("team");
+    }
+
+    public async Task<long[]> ListIndexesAsync() =>
+        [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Id).Order()];
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    private static TeamBuild BuildOf(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<TeamBuild>();
+
+    private bool KnowsAll(InProcessSiloHandle silo) => _cluster.Silos.Select(one => one.SiloAddress).ToHashSet()
+        .SetEquals(silo.ServiceProvider.GetRequiredService<IClusterManifestProvider>().Current.Silos.Keys);
+
+    private ICustomerGrain Grain(int key) => _cluster.Client.GetGrain<ICustomerGrain>($"{key}");
+
+    private void NoteExpiry(IEnumerable<TeamBuild> running)
+    {
+        if (running.All(build => build.Expiry == Expiry.WhenLeft))
+            _mayExpire.UnionWith(_model.Where(one => one.Value.HasLeft).Select(one => one.Key));
+    }
+
+    private async Task DropAsync(string index)
+    {
+        if (Array.Exists((await Rows.Catalog.ReadAsync(default)).Indexes, one => one.Shape.Name == index))
+            Assert.Equal("OK", await SharedCluster.RunAsync(_cluster.Client.ServiceProvider, $"state drop {index}"));
+    }
+
+    private async Task WorkAsync()
+    {
+        // After a query, the index is in the catalog and ready.
+        await CompareIndexesAsync();
+        for (int call = 0; call < 30; call++)
+        {
+            int key = random.Next(Customers);
+            await (random.Next(6) switch { 0 => Grain(key).Leave(), 1 => CompareAsync(key), _ => WriteAsync(key) });
+        }
+        foreach (int key in _mustExpire.ToArray()) await Wait.UntilAsync(async () => await Grain(key).Read() is null);
+        for (int key = 0; key < Customers; key++) await CompareAsync(key);
+        await CompareIndexesAsync();
+    }
+
+    private async Task WriteAsync(int key)
+    {
+        // Without the index, equal emails would rightly make its next build fail.
+        int[] holders = [.. _model.Keys.Where(other => other != key && !_mayExpire.Contains(other)).Order()];
+        bool takes = random.Next(4) == 0 && holders.Length > 0 && Builds.Any(build => build.HasEmailIndex);
+        string email = takes ? _model[holders[random.Next(holders.Length)]].Email : $"{++_writes}@example.org";
+        CustomerFacts? facts = !takes && random.Next(8) == 0
+            ? null
+            : new($"name {++_writes}", email, $"team {random.Next(Teams)}", HasLeft: random.Next(5) == 0);
+
+        (WriteResult result, SiloAddress silo) = await Grain(key).Write(facts);
+        TeamBuild build = BuildOf(_cluster.Silos.Single(one => one.SiloAddress.Equals(silo)));
+        output.WriteLine($"write {key} = {facts} on {build}: {result}");
+        Assert.True(result switch
+        {
+            WriteResult.Written => !takes,
+            WriteResult.ValueIsTaken => takes,
+            WriteResult.SiloLacksIndex => !build.HasEmailIndex && Array.Exists(
+                (await Rows.Catalog.ReadAsync(default)).Indexes, index => index.Shape.IsUnique),
+            _ => _mayExpire.Contains(key),
+        }, $"The model does not expect {result}.");
+        if (result != WriteResult.Written) return;
+        Forget(key);
+        if (facts is not null) _model[key] = facts;
+        NoteExpiry(Builds);
+        if (_mayExpire.Contains(key) && Builds.Distinct().Count() == 1) _mustExpire.Add(key);
+    }
+
+    private void Forget(int key)
+    {
+        _model.Remove(key);
+        _mayExpire.Remove(key);
+        _mustExpire.Remove(key);
+    }
+
+    private async Task CompareAsync(int key)
+    {
+        CustomerFacts? read = await Grain(key).Read();
+        if (read is null && _mayExpire.Contains(key)) Forget(key);
+        Assert.Equal(_model.GetValueOrDefault(key), read);
+    }
+
+    private async Task CompareIndexesAsync()
+    {
+        foreach (InProcessSiloHandle silo in _cluster.Silos)
+        {
+            var states = silo.ServiceProvider.GetRequiredService<IGrainStates>();
+            TeamBuild build = BuildOf(silo);
+            foreach (string index in new[] { "email", "team" }.Where(one => one == "team" ? build.HasTeamIndex : build.HasEmailIndex))
+                await (build.IsRenamed ? CompareAsync(states.Index<Buyer>(index)) : CompareAsync(states.Index<Customer>(index)));
+        }
+    }
+
+    private async Task CompareAsync<T>(IStateIndex<T> index) where T : ICustomerState
+    {
+        List<StoredState<T>>? found = null;
+        await Wait.UntilAsync(async () =>
+        {
+            try
+            {
+                found = await index.RangeAsync(null, null).ToListAsync();
+            }
+            catch (UnavailableException building) when (building.Message.Contains("is being built"))
+            {
+            }
+            return found is not null;
+        });
+        Assert.Equal(_model.Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Value),
+            found!.Select(state => (Key: int.Parse($"{state.Id.Key}", null), Facts: state.State.Get()))
+                .Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Facts));
+    }
+}

@@ -1,0 +1,39 @@
+using Orleans.Raft.Testing;
+using Xunit.Abstractions;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Grain calls and deployments in a seeded order, on real silos, against a model.</summary>
+public sealed class TeamLifeTests(ITestOutputHelper output)
+{
+    [Fact]
+    public async Task A_renamed_class_keeps_its_members_indexes_and_expiry_during_the_deployment_and_after_a_rollback()
+    {
+        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: true, Expiry.WhenLeft);
+        await using TeamLife life = await TeamLife.BeginAsync(first, new Random(1), output);
+        long[] indexes = await life.ListIndexesAsync();
+        await life.DeployAsync(first with { IsRenamed = true });
+        await life.DeployAsync(first);
+        Assert.Equal(indexes, await life.ListIndexesAsync());
+    }
+
+    /// <summary>To repeat a run, set <c>ORLEANS_RAFT_SEED</c>.</summary>
+    [Fact]
+    public async Task No_deployment_or_rollback_loses_a_state_or_spoils_an_index()
+    {
+        int seed = int.TryParse(Environment.GetEnvironmentVariable("ORLEANS_RAFT_SEED"), out int given)
+            ? given
+            : Random.Shared.Next();
+        output.WriteLine($"ORLEANS_RAFT_SEED={seed}");
+        var random = new Random(seed);
+        TeamBuild build = new TeamBuild(false, false, false, Expiry.None).Next(random);
+        await using TeamLife life = await TeamLife.BeginAsync(build, random, output);
+        for (int step = 0; step < Effort.Of(3, thorough: 10); step++)
+        {
+            TeamBuild next = build.Next(random);
+            if (random.Next(3) == 0) await life.DeployAsync(next, silos: random.Next(1, 4));
+            else build = next;
+            await life.DeployAsync(build);
+        }
+    }
+}
