@@ -12,7 +12,7 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloExpiryRules(
     SiloStates states, IClusterManifestProvider manifests, IClusterMembershipService membership) : IExpiryRules
 {
-    private static readonly GrainType Publisher = GrainType.Create(StatesGrain.TypeName);
+    private static readonly GrainType Publisher = GrainType.Create(ExpiryRulesAttribute.GrainTypeName);
 
     private readonly ConcurrentDictionary<StateKind, Lazy<Task<Type?>>> _classes = [];
 
@@ -67,6 +67,9 @@ internal sealed class SiloExpiryRules(
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class ExpiryRulesAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
+    /// <summary>The grain type that has this attribute.</summary>
+    public const string GrainTypeName = "orleans-raft-states";
+
     public const string All = "orleans-raft-expiry";
 
     public static string PropertyOf(StateRules rules) => $"{All} {ClassNames.AliasOf(rules.Class)}";

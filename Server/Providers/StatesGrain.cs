@@ -8,11 +8,9 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Makes a client's call on this silo. If this one lacks the class or the index, it asks the others.</summary>
 /// <remarks>A grain whose key is a silo's address runs on that silo, and asks nobody else.</remarks>
-[Reentrant, GrainType(TypeName), ExpiryRules]
+[Reentrant, GrainType(ExpiryRulesAttribute.GrainTypeName), ExpiryRules]
 internal sealed class StatesGrain(IClusterMembershipService membership) : Grain, IStatesGrain
 {
-    public const string TypeName = "orleans-raft-states";
-
     private SiloStateCalls? Calls => ServiceProvider.GetService<SiloStateCalls>();
 
     public Task<StatePage<T>?> List<T>(

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Embedded.Tests;
 
@@ -12,7 +13,7 @@ public sealed class FileShortageTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [PrlimitFact]
+    [LinuxFact("prlimit")]
     public async Task The_store_resumes_after_its_engine_and_its_log_could_open_no_file()
     {
         using var store = ShellProcess.Start(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
@@ -47,13 +48,5 @@ public sealed class FileShortageTests : IDisposable
         using Process prlimit = Process.Start("prlimit", ["--pid", $"{process}", $"--nofile={limit}"]);
         await prlimit.WaitForExitAsync();
         Assert.Equal(0, prlimit.ExitCode);
-    }
-
-    private sealed class PrlimitFactAttribute : FactAttribute
-    {
-        public PrlimitFactAttribute()
-        {
-            if (!OperatingSystem.IsLinux() || !File.Exists("/usr/bin/prlimit")) Skip = "It needs prlimit, on Linux.";
-        }
     }
 }

@@ -1,6 +1,5 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
@@ -18,6 +17,8 @@ internal sealed class StateWorld : IExpiryRules
     /// <summary>The last kind gets its first state late, so it may have to join the indexes.</summary>
     private static readonly StateKind[] s_kinds =
         [new(Service, "Default", "user", "s"), new(Service, "Keeping", "guest", "s"), new(Service, "Default", "late", "s")];
+
+    private static readonly string[] s_indexParts = ["", "entries/c", "marks/"];
 
     private readonly HashSet<StateKind> _noted = [s_kinds[0], s_kinds[1]];
     private readonly HashSet<StateKind> _prepared = [s_kinds[0], s_kinds[1]];
@@ -47,8 +48,7 @@ internal sealed class StateWorld : IExpiryRules
         .. Addresses.SelectMany(address => new[] { address.RowKey, address.TiesKey, address.OldRowKey })
             .Select(key => ProviderKeys.Describe(key)),
         ChunkSet.ChunkPrefix, ChunkSet.ChunkPrefix + "8", ChunkSet.MarkerPrefix, StateDeadline.QueueOf(Service),
-        .. Enumerable.Range(1, 6).SelectMany(id => new[] { "", "entries/c", "marks/" }
-            .Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
+        .. Enumerable.Range(1, 6).SelectMany(id => s_indexParts.Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
     ];
 
     public StoreCluster Cluster { get; }
