@@ -4,7 +4,8 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
 
-/// <summary>Writes batches, and waits out what passes. One thread writes, and any thread may read the progress.</summary>
+/// <summary>Writes batches, and waits for stalls and shortages to end. One thread writes; any may read the progress.
+/// </summary>
 /// <remarks>
 /// A write never waits inside RocksDB. If the disk filled up during such a wait, the write and RocksDB's recovery would
 /// wait for each other for ever.
@@ -84,10 +85,10 @@ internal sealed class BatchWriter(Database database)
             new DirectoryInfo(database.Directory).EnumerateFiles("*.sst").Sum(file => file.Exists ? file.Length : 0),
             new DriveInfo(database.Directory).AvailableFreeSpace));
         if (!isStopped || _activity?.FileBytes != fileBytes)
-            _activity = new("RocksDB to sort its files") { FileBytes = fileBytes };
+            _activity = new("RocksDB to compact its files") { FileBytes = fileBytes };
         else if (freeBytes < CompactionRoomBytes)
             throw new DiskException(DiskFailure.Full, database.Directory,
-                $"The rows in {database.Directory} take no writes until the disk has room to sort them.");
+                $"The rows in {database.Directory} take no writes until the disk has room to compact them.");
     }
 
     /// <summary>
@@ -98,14 +99,16 @@ internal sealed class BatchWriter(Database database)
     {
         bool isQuota = RocksStatus.IsQuota(status);
         var shortage = new Activity(isQuota ? "room in its disk quota" : "file descriptors") { IsForSpace = isQuota };
-        var reopening = new Activity("RocksDB to be opened again");
-        while (true)
+        for (int round = 0; ; round++)
         {
             Thread.Sleep(CheckPeriod / 4);
             // This throws once the engine is closing.
             database.Enter().Dispose();
+            // Looking for room takes room from the node's log, so it is done seldom.
+            if (isQuota && round % 8 != 0) continue;
             bool hasEnded = isQuota ? HasRoom() : HasFiles();
-            _activity = hasEnded ? reopening : shortage;
+            // Each attempt counts as progress, because waiting for a backup or a transfer to end is no hang.
+            _activity = hasEnded ? new Activity("RocksDB to be opened again") : shortage;
             if (hasEnded && TryReopen()) return;
         }
     }

@@ -125,6 +125,9 @@ internal sealed class GatewayCalls(IGrainFactory grains, GatewayKeys keys, TimeS
     {
         if (call.Exception?.InnerException is KvGrainException { Code: AccessDeniedException.ErrorCode } denied)
             throw new AccessDeniedException(denied.Message);
+        // The gateway lacks the memory for this call, and has not run it.
+        if (call.Exception?.InnerException is KvGrainException { Code: "Unavailable" or "BatchTooLarge" } refused)
+            return GroupReply.Of(GroupReplyStatus.Busy, reason: refused.Message);
         keys.Fail(group.Value, key);
         return GroupReply.Of(GroupReplyStatus.Unknown);
     }

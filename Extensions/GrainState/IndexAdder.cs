@@ -10,12 +10,12 @@ internal sealed class IndexAdder(StateRows rows)
         StoredIndex? before = (await rows.Catalog.ReadAsync(token)).Find(shape);
         string[] added = [.. kinds.Except(before?.Kinds ?? [])];
         // Nobody may take a value that one of those states has.
-        bool tellsAll = shape.IsUnique && before is not null && await HasStatesAsync(added, token);
+        bool reguardsAllKinds = shape.IsUnique && before is not null && await HasStatesAsync(added, token);
         StoredIndex? after = null;
         await rows.Catalog.ChangeAsync(catalog =>
         {
             before = catalog.Find(shape);
-            IndexCatalog next = creates || before is not null ? catalog.Add(shape, kinds, tellsAll) : catalog;
+            IndexCatalog next = creates || before is not null ? catalog.Add(shape, kinds, reguardsAllKinds) : catalog;
             after = next.Find(shape);
             return next;
         }, token);

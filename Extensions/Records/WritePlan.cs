@@ -89,7 +89,7 @@ internal sealed class WritePlan
     public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason) =>
         Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?)), reason);
 
-    /// <param name="other">Null adds nothing.</param>
+    /// <param name="other">Null adds nothing. Whether the writes use the reserve stays as this plan says.</param>
     public WritePlan Add(WritePlan? other)
     {
         if (other is null) return this;

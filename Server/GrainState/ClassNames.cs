@@ -9,8 +9,11 @@ namespace Orleans.Raft.Server;
 /// Finds the name under which the store knows a class of states. A class with an <see cref="AliasAttribute"/> keeps the
 /// first one, so that its indexes outlive a rename. One row for each alias holds that name.
 /// </summary>
-internal sealed class ClassNames(SiloStates states)
+internal sealed class ClassNames(SiloStates states, IReadOnlyDictionary<string, Type> aliases)
 {
+    /// <summary>Ends the stored name of a class whose own name was that of another, renamed class.</summary>
+    private const string Successor = " (new)";
+
     private readonly ConcurrentDictionary<Type, string> _stored = [];
 
     /// <summary>What <see cref="Type.ToString"/> returns, but with aliases instead of names.</summary>
@@ -27,7 +30,8 @@ internal sealed class ClassNames(SiloStates states)
 
     /// <summary>Whether a stored name means this class.</summary>
     public async ValueTask<bool> MeansAsync(string? name, Type type, CancellationToken token) =>
-        name is not null && (name == $"{type}" || name == AliasOf(type) || name == await FindAsync(type, token));
+        name is not null && await FindAsync(type, token) is var stored && (name == stored
+            || (!stored.EndsWith(Successor, StringComparison.Ordinal) && (name == $"{type}" || name == AliasOf(type))));
 
     /// <summary>A class's index as the catalog has it.</summary>
     public async ValueTask<IndexShape> ShapeOfAsync(Type type, IndexShape own, CancellationToken token) =>
@@ -42,13 +46,10 @@ internal sealed class ClassNames(SiloStates states)
         {
             if (await store.GetAsync(key, default, token) is { } row)
                 return RowFormat.Read(key, row, reader => reader.ReadString());
-            // A class without an alias has a row only if a later build has renamed it, and was rolled back.
-            if (alias == own) return own;
-            StoredIndex[] indexes = (await states.Rows.Catalog.ReadAsync(token)).Indexes;
-            // The alias may be the former name. If it is not, and 0.3.0 has run last, only the states show that name.
-            string name = (Array.Find(indexes, index => index.Shape.Class == own)
-                ?? Array.Find(indexes, index => index.Shape.Class == alias)
-                ?? Array.Find(indexes, index => IsFormerIndexOf(type, index)))?.Shape.Class ?? own;
+            bool isTaken = await IsTakenAsync(own, alias, token);
+            // A class without an alias needs no row. It may find one if a later build has renamed it, and was rolled back.
+            if (alias == own && !isTaken) return own;
+            string name = isTaken ? own + Successor : await FindFormerNameAsync(type, token) ?? own;
             try
             {
                 await store.Transaction().RequireAbsent(key).Put(key, RowFormat.Write(writer => writer.Write(name)))
@@ -60,6 +61,28 @@ internal sealed class ClassNames(SiloStates states)
                 throw new UnavailableException(failure.Message);
             }
         }
+    }
+
+    /// <summary>Whether another class of this build, which has been renamed, is stored under the name.</summary>
+    private async Task<bool> IsTakenAsync(string name, string ownAlias, CancellationToken token)
+    {
+        byte[] root = IndexCatalog.AliasKeyOf(states.Rows.Service, "");
+        return await states.Rows.Store.ScanAsync(KeyRange.Prefix(root), default, token).AnyAsync(row =>
+            RowFormat.Read(row.Key, row.Value, reader => reader.ReadString()) == name
+            && ProviderKeys.TextOf(ProviderKeys.Describe(row.Key[root.Length..])) is { } alias && alias != ownAlias
+            && aliases.ContainsKey(alias.Split('[')[0]), token);
+    }
+
+    /// <summary>
+    /// Looks for the class's indexes under its name, then under its alias, which may be its former name, and last by the
+    /// states that they cover. That finds a class which was renamed together with the upgrade from 0.3.0.
+    /// </summary>
+    private async Task<string?> FindFormerNameAsync(Type type, CancellationToken token)
+    {
+        StoredIndex[] indexes = (await states.Rows.Catalog.ReadAsync(token)).Indexes;
+        return (Array.Find(indexes, index => index.Shape.Class == $"{type}")
+            ?? Array.Find(indexes, index => index.Shape.Class == AliasOf(type))
+            ?? Array.Find(indexes, index => IsFormerIndexOf(type, index)))?.Shape.Class;
     }
 
     private bool IsFormerIndexOf(Type type, StoredIndex index) =>

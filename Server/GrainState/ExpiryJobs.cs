@@ -15,7 +15,7 @@ internal sealed class ExpiryJob(SiloStates states) : StateJob("expiry", states)
         Walk walk = default;
         if (await expiry.MayHaveDueAsync(Rows.Runtime.Now, token))
             await TryAloneAsync("expiry", async holding => walk = await expiry.SweepAsync(Rows.Runtime.Now, holding), token);
-        // The states that were left are read again by each sweep.
+        // Each sweep reads the states that were left again, so each of them adds a millisecond to the pause.
         Pause = Period + TimeSpan.FromMilliseconds(Math.Min(walk.Left, 60_000));
         if (walk.Failure is { } failure) throw new InvalidDataException(failure.Message, failure);
         if (rules.Difference is { } difference) throw new JobWaitsException(difference);

@@ -80,7 +80,7 @@ internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime
         string name = await states.Names.FindAsync(stateClass, default);
         IndexShape[] shapes = [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Shape)
             .Where(shape => shape.Class == name).Distinct()];
-        foreach (IndexShape shape in shapes) await new IndexAdder(Rows).AddAsync(shape, [kind.Prefix], creates: false, default);
+        foreach (IndexShape shape in shapes) await CoverAsync(shape, [kind.Prefix]);
         foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 
@@ -94,8 +94,17 @@ internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime
             .Aggregate(catalog, (all, shape) => all.Add(shape, kinds)), default);
         // More kinds may have come meanwhile.
         kinds = await states.Classes.KindsOfAsync(stateClass, default);
-        foreach (IndexShape shape in shapes) await new IndexAdder(Rows).AddAsync(shape, kinds, creates: false, default);
+        foreach (IndexShape shape in shapes) await CoverAsync(shape, kinds);
         foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
+    }
+
+    /// <summary>Adds kinds in turns. If two were added at once, the whole index would be built again.</summary>
+    private async Task CoverAsync(IndexShape shape, string[] kinds)
+    {
+        while ((await Rows.Catalog.ReadAsync(default)).Find(shape) is { } index && kinds.Except(index.Kinds).Any()
+            && !await StateJob.TurnsOf(Rows).TryAloneAsync($"{Rows.Service} kinds",
+                _ => new IndexAdder(Rows).AddAsync(shape, kinds, creates: false, default), default))
+            await Rows.Runtime.DelayAsync(RecordStore.RetryPause, default);
     }
 
     /// <summary>

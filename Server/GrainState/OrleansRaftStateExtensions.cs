@@ -35,8 +35,7 @@ public static class OrleansRaftStateExtensions
     }
 
     /// <summary>Lets each state say how long it lives after its write.</summary>
-    /// <param name="timeToLive">Returns null for a state that stays. It must depend only on what the state stores.
-    /// </param>
+    /// <param name="timeToLive">Returns null for a state that stays.</param>
     public static ISiloBuilder AddStateExpiry<TState>(this ISiloBuilder builder, Func<TState, TimeSpan?> timeToLive)
     {
         ArgumentNullException.ThrowIfNull(timeToLive);

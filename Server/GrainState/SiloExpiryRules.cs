@@ -9,8 +9,12 @@ namespace Orleans.Raft.Server;
 /// This silo's rules of expiry, for one sweep. A rule counts only while all silos that host its grains have it too.
 /// During a deployment nobody can tell which of two rules is the corrected one.
 /// </summary>
-internal sealed class SiloExpiryRules(
-    SiloStates states, IClusterManifestProvider manifests, IClusterMembershipService membership) : IExpiryRules
+/// <remarks>
+/// Two silos with the same build of a function may still differ in what it calls or captures. So only the silo that has
+/// started last uses a function, which during a deployment is a new one.
+/// </remarks>
+internal sealed class SiloExpiryRules(SiloStates states, ILocalSiloDetails self, IClusterManifestProvider manifests,
+    IClusterMembershipService membership) : IExpiryRules
 {
     private static readonly GrainType Publisher = GrainType.Create(ExpiryRulesAttribute.GrainTypeName);
 
@@ -42,21 +46,22 @@ internal sealed class SiloExpiryRules(
     private bool Agree(GrainType[] types, StateRules? rules)
     {
         (ClusterManifest cluster, GrainManifest own) = (manifests.Current, manifests.LocalGrainManifest);
-        List<GrainManifest> silos = [own];
+        List<(SiloAddress Address, GrainManifest Manifest)> silos = [(self.SiloAddress, own)];
         foreach (ClusterMember member in membership.CurrentSnapshot.Members.Values)
         {
             if (member.Status != SiloStatus.Active) continue;
             // A manifest comes a moment after its silo.
             if (!cluster.Silos.TryGetValue(member.SiloAddress, out GrainManifest? other)) return false;
-            if (other.Grains.ContainsKey(Publisher)) silos.Add(other);
+            if (other.Grains.ContainsKey(Publisher)) silos.Add((member.SiloAddress, other));
         }
-        if (silos.Exists(silo => Hosts(silo, types)))
+        if (silos.Exists(silo => Hosts(silo.Manifest, types)))
         {
             if (!Hosts(own, types)) return false;
-            silos.RemoveAll(silo => !Hosts(silo, types));
+            silos.RemoveAll(silo => !Hosts(silo.Manifest, types));
         }
         string property = rules is null ? ExpiryRulesAttribute.All : ExpiryRulesAttribute.PropertyOf(rules);
-        if (silos.DistinctBy(silo => silo.Grains[Publisher].Properties.GetValueOrDefault(property)).Count() == 1) return true;
+        if (silos.DistinctBy(silo => silo.Manifest.Grains[Publisher].Properties.GetValueOrDefault(property)).Count() == 1)
+            return rules is not { FixedLife: null } || silos.Max(silo => silo.Address.Generation) == self.SiloAddress.Generation;
         Difference = "The silos have different rules of expiry, or different builds of them. The states of "
             + $"{(object?)rules?.Class ?? string.Join(", ", types)} do not expire until all silos are alike.";
         return false;

@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
@@ -27,7 +28,7 @@ internal sealed class SiloStates(
 
     public StateClasses Classes => field ??= new(this, services);
 
-    public ClassNames Names => field ??= new(this);
+    public ClassNames Names => field ??= new(this, services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
 
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         new IndexRegistrar(this, services.GetRequiredService<IHostApplicationLifetime>()));

@@ -17,7 +17,9 @@ internal abstract class StateJob(string name, SiloStates states) : Job(name, Per
 
     protected StateRows Rows => states.Rows;
 
-    protected JobTurns Turns => field ??= new(Rows.Store, "orleans-raft:states");
+    protected JobTurns Turns => field ??= TurnsOf(Rows);
+
+    public static JobTurns TurnsOf(StateRows rows) => new(rows.Store, "orleans-raft:states");
 
     protected Task<bool> TryAloneAsync(string work, Func<CancellationToken, Task> run, CancellationToken token) =>
         Turns.TryAloneAsync($"{Rows.Service} {work}", run, token);
@@ -83,6 +85,6 @@ internal sealed partial class IndexJob(SiloStates states, ILogger<IndexJob> logg
     private static partial void LogBuilt(ILogger logger, string index, long count);
 
     [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met problems "
-        + "({Count}). Mend them, and rebuild it. {Problems}")]
+        + "({Count}). Fix them, and rebuild it. {Problems}")]
     private static partial void LogProblems(ILogger logger, string index, long count, string problems);
 }

@@ -14,7 +14,7 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class GatewaySocket : ConnectionContext
 {
-    /// <summary>A client that reads nothing for this long is disconnected if too many replies are unread.</summary>
+    /// <summary>A client that leaves a reply unread for this long is disconnected if too many replies are unread.</summary>
     internal static readonly TimeSpan LongestStall = TimeSpan.FromSeconds(30);
 
     private const int SegmentBytes = 32 << 10;
@@ -35,6 +35,9 @@ internal sealed class GatewaySocket : ConnectionContext
     private readonly Task _running;
     private Exception? _closeReason;
     private long _unsentBytes;
+
+    /// <summary>What is left of the bytes that were waiting when a send first had to wait, and when that was.</summary>
+    private (long Bytes, long Since) _backlog;
 
     public GatewaySocket(Socket socket, GatewayLoad load, TimeProvider time)
     {
@@ -105,6 +108,7 @@ internal sealed class GatewaySocket : ConnectionContext
                 while (rest.TryGet(ref start, out part) && part.IsEmpty) continue;
                 int sent = part.IsEmpty ? 0 : await SendPartAsync(part);
                 AddUnsent(-sent);
+                _backlog.Bytes -= sent;
                 bool isLast = read.IsCompleted && sent == rest.Length;
                 _output.Reader.AdvanceTo(rest.GetPosition(sent));
                 if (isLast) break;
@@ -126,12 +130,13 @@ internal sealed class GatewaySocket : ConnectionContext
         ValueTask<int> attempt = _socket.SendAsync(part);
         if (attempt.IsCompleted) return await attempt;
         Task<int> sending = attempt.AsTask();
+        if (_backlog.Bytes <= 0) _backlog = (Interlocked.Read(ref _unsentBytes), _time.GetTimestamp());
         while (true)
         {
-            await ((Task)sending).WaitAsync(LongestStall, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_time.GetElapsedTime(_backlog.Since) >= LongestStall && _load.HasTooManyReplies)
+                Close(new ConnectionAbortedException("The client reads its replies too slowly, and they fill the memory."));
+            await ((Task)sending).WaitAsync(LongestStall / 4, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (sending.IsCompleted) return await sending;
-            if (_load.HasTooManyReplies)
-                Close(new ConnectionAbortedException("The client does not read its replies, which fill the memory."));
         }
     }
 

@@ -33,6 +33,9 @@ internal sealed class LargeCalls(CallMemory arriving, GatewayLoad load, long mos
 
     private bool _hasQueued;
 
+    /// <summary>Ends the connection, and so frees the part of a message that it holds.</summary>
+    public Action? Abort { get; init; }
+
     /// <summary>Is called for a message whenever more of it has arrived, until it is complete or refused.</summary>
     /// <returns>Why the call is refused; null if it is not, so far.</returns>
     public KvGrainException? Check(in OrleansMessage message)
@@ -80,7 +83,7 @@ internal sealed class LargeCalls(CallMemory arriving, GatewayLoad load, long mos
         if (arriving.TryTake(message.BodyBytes) is not { } share)
             return new KvGrainException("Unavailable", CallMemory.WhyRefused);
         _share = share;
-        _expiry = new Timer(_ => share.Dispose(), null, LongestArrival, Timeout.InfiniteTimeSpan);
+        _expiry = new Timer(_ => Abort?.Invoke(), null, LongestArrival, Timeout.InfiniteTimeSpan);
         return null;
     }
 

@@ -67,7 +67,10 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
         }
         var serializer = services.GetRequiredService<Serializer>();
         MessagingOptions limits = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
-        using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer);
+        using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer)
+        {
+            Abort = () => connection.Abort(new ConnectionAbortedException("A large call has taken too long to arrive.")),
+        };
         await new CallGuard(caller, serializer, limits, _log)
         {
             IsOpen = security.Rules.Everybody == Access.Administration,

@@ -10,11 +10,22 @@ namespace Orleans.Raft.Extensions;
 /// </remarks>
 internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
 {
+    private const int LookAhead = 256;
+
     private static readonly StateFacts Expiring = StateFacts.None with { MayExpire = true };
 
-    /// <summary>Does not wake an idle group.</summary>
-    public ValueTask<bool> MayHaveDueAsync(DateTimeOffset now, CancellationToken token) => rows.Store
-        .ScanAsync(DueAt(now), new ScanOptions(Consistency: Consistency.Stale, Limit: 1), token).AnyAsync(token);
+    /// <summary>Whether a sweep on this silo may have work. It reads the queue without waking an idle group.</summary>
+    public async Task<bool> MayHaveDueAsync(DateTimeOffset now, CancellationToken token)
+    {
+        KeyValueEntry[] first = await rows.Store
+            .ScanAsync(DueAt(now), new ScanOptions(Consistency: Consistency.Stale, Limit: LookAhead), token).ToArrayAsync(token);
+        foreach (KeyValueEntry queued in first)
+        {
+            if (StateAddress.Parse(queued.Value.Span) is not { } due || await rules.FindAsync(due.Kind, token) is not null)
+                return true;
+        }
+        return first.Length == LookAhead;
+    }
 
     public Task<Walk> SweepAsync(DateTimeOffset now, CancellationToken token) => Walk.OverAsync(
         rows.Store.ScanAsync(DueAt(now), default, token), queued => TryVisitAsync(queued, now, token), token);

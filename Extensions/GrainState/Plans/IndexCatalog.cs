@@ -104,15 +104,15 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         && other.Kinds.SequenceEqual(index.Kinds));
 
     /// <summary>Adds an index, or more kinds to it. Returns this catalog if it has all that.</summary>
-    /// <param name="tellsAll">Whether the writers of its other kinds must learn that it is being built again.</param>
-    public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds, bool tellsAll = false)
+    /// <param name="reguardsAllKinds">Whether the writers of its other kinds must learn that it is being built again.</param>
+    public IndexCatalog Add(IndexShape shape, IEnumerable<string> kinds, bool reguardsAllKinds = false)
     {
         StoredIndex? old = Find(shape);
         string[] added = [.. kinds.Except(old?.Kinds ?? [])];
         if (old is not null && added.Length == 0) return this;
         var index = new StoredIndex(
             old?.Id ?? Epoch + 1, shape, [.. added.Concat(old?.Kinds ?? []).Order(StringComparer.Ordinal)]);
-        return Reguard(tellsAll ? index.Kinds : added) with
+        return Reguard(reguardsAllKinds ? index.Kinds : added) with
         {
             Indexes = [.. Indexes.Where(other => other.Id != index.Id), index],
         };

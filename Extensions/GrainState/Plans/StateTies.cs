@@ -74,7 +74,7 @@ internal sealed record StateDeadline(DateTimeOffset At, DateTimeOffset QueuedAt,
     public StateDeadline? By(TimeSpan? timeToLive, DateTimeOffset now)
     {
         if (timeToLive is not { } left) return null;
-        // The write was before both.
+        // If the write's time is unknown, take the latest that is possible.
         DateTimeOffset written = WrittenAt ?? (now < At ? now : At), at = After(written, left);
         return this with { At = at > At ? at : At, WrittenAt = written };
     }

@@ -63,6 +63,18 @@ public sealed class LateRuleTests
         await Assert.ThrowsAsync<UpgradeNeededException>(() => WriteAsync("Default", "s", new()));
     }
 
+    [Fact]
+    public async Task A_new_class_with_the_former_name_of_another_gets_neither_its_states_nor_its_indexes()
+    {
+        await using InProcessTestCluster cluster = await StartAsync();
+        SiloStates states = Silo.GetRequiredService<SiloStates>();
+        await states.Rows.Store.PutAsync(IndexCatalog.AliasKeyOf(states.Rows.Service, ClassNames.AliasOf(typeof(Buyer))),
+            RowFormat.Write(writer => writer.Write($"{typeof(User)}")));
+        Assert.True(await states.Names.MeansAsync($"{typeof(User)}", typeof(Buyer), default));
+        Assert.False(await states.Names.MeansAsync($"{typeof(User)}", typeof(User), default));
+        Assert.NotEqual($"{typeof(User)}", await states.Names.FindAsync(typeof(User), default));
+    }
+
     private async Task<InProcessTestCluster> StartAsync()
     {
         _cluster = SharedCluster.Build(1, silo =>

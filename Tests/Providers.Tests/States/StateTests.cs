@@ -127,7 +127,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Null(await Grain("goes").Read());
         await WriteAsync("goes", new() { Email = _name });
 
-        SiloStates states = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>();
+        SiloStates states = fixture.Cluster.Silos.MaxBy(silo => silo.SiloAddress.Generation)!.ServiceProvider
+            .GetRequiredService<SiloStates>();
         var expiry = new StateExpiry(states.Rows, states.NewExpiryRules());
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddHours(2), default);
         Assert.Equal("stays", await KeysAsync(Index("team").FindAllAsync(_name)));
