@@ -3,6 +3,7 @@ using Orleans.Configuration;
 using Orleans.EventSourcing;
 using Orleans.EventSourcing.Common;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.EventSourcing;
 
@@ -42,7 +43,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
 
     public override async Task<IReadOnlyList<TEvent>> RetrieveLogSegment(int fromVersion, int length) =>
         // Despite its name, JournaledGrain passes the end of the range as the second argument.
-        await log.ReadAsync(_generation, fromVersion, length).Select(Deserialize).ToListAsync();
+        await log.ReadAsync(_generation, fromVersion, length).Select(DeserializeAsync).ToListAsync();
 
     protected override void InitializeConfirmedView(TState initialstate) =>
         (_state, _generation, _count, _snapshotCount) = (initialstate, log.Head.Generation, 0, 0);
@@ -74,7 +75,11 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         RaisedEvent<TEvent>[] raised = GetCurrentBatchOfUpdates();
         byte[][] events = Array.ConvertAll(raised, entry => entry.Bytes);
         log.BeginWrite();
-        bool isWritten = await RetryAsync(() => log.AppendAsync(events));
+        bool isWritten = await RetryAsync(async () =>
+        {
+            await options.SaveNamesAsync(CancellationToken.None);
+            return await log.AppendAsync(events);
+        });
         if (isWritten)
         {
             Array.ForEach(raised, entry => Apply(entry.Entry!));
@@ -105,8 +110,8 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         return Array.ConvertAll(all, raised => raised.Entry!);
     }
 
-    private TEvent Deserialize(ReadOnlyMemory<byte> bytes) =>
-        options.Deserialize<TEvent>(bytes)!;
+    private async ValueTask<TEvent> DeserializeAsync(ReadOnlyMemory<byte> bytes, CancellationToken token) =>
+        (await options.DeserializeAsync<TEvent>(bytes, token))!;
 
     private void Apply(TEvent entry)
     {
@@ -132,7 +137,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
             await LoadSnapshotAsync(head);
         await foreach (ReadOnlyMemory<byte> bytes in log.ReadAsync(_generation, _count, head.Count))
         {
-            Apply(Deserialize(bytes));
+            Apply(await DeserializeAsync(bytes, CancellationToken.None));
             _count++;
         }
     }
@@ -143,11 +148,11 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
             return;
         try
         {
-            _state = options.Deserialize<TState>(bytes)!;
+            _state = (await options.DeserializeAsync<TState>(bytes, CancellationToken.None))!;
             _count = _snapshotCount = count;
         }
 #pragma warning disable CA1031 // A serializer may throw anything. The events give the same state, if they are kept.
-        catch (Exception failure)
+        catch (Exception failure) when (failure is not UnavailableException)
 #pragma warning restore CA1031
         {
             Services.Log(LogLevel.Warning, "The snapshot cannot be read, so all events are applied: {0}",
@@ -165,6 +170,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
             if (state.Length > options.MaxStateBytes)
                 throw new KeyValueArgumentException("ValueTooLarge",
                     $"The state has {state.Length} bytes, above MaxStateBytes.");
+            await options.SaveNamesAsync(CancellationToken.None);
             await log.WriteSnapshotAsync(state, options.KeepEvents);
         }
 #pragma warning disable CA1031 // The events are stored, and Orleans would write them again if this threw.

@@ -26,8 +26,9 @@ internal sealed class RaftGrainStorage(
             ? await owned.Owner.LoadAsync(cancellationToken)
             : await states.ReadAsync(state, cancellationToken);
         OutboxOf(grainId)?.Discard(grainState, grainState.State);
-        grainState.State =
-            record?.Value is { } bytes ? state.Deserialize<T>(bytes, states.Options) ?? Create<T>() : Create<T>();
+        grainState.State = record?.Value is { } bytes
+            ? await state.DeserializeAsync<T>(bytes, states.Options, cancellationToken) ?? Create<T>()
+            : Create<T>();
         grainState.ETag = record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
         owned?.LastSequenceId = Kind<T>.LastSequenceId!(grainState.State);
@@ -61,8 +62,10 @@ internal sealed class RaftGrainStorage(
     private async Task WriteTransactionalAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
         string? expected = grainState.ETag;
-        RecordWrite write = await Own(grainState, state).WriteAsync(state.Serialize(grainState.State, states.Options),
-            RecordVersion.Parse(expected), Kind<T>.LastSequenceId!(grainState.State!), token);
+        ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, states.Options);
+        (OwnedState owned, long last) = (Own(grainState, state), Kind<T>.LastSequenceId!(grainState.State!));
+        await states.Options.SaveNamesAsync(token);
+        RecordWrite write = await owned.WriteAsync(bytes, RecordVersion.Parse(expected), last, token);
         grainState.ETag = state.ETagAfter(write, expected);
         grainState.RecordExists = true;
     }
@@ -73,6 +76,7 @@ internal sealed class RaftGrainStorage(
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
         string? expected = grainState.ETag;
         IStagedEvents? events = OutboxOf(state.Grain)?.EventsOf(grainState, grainState.State);
+        await states.Options.SaveNamesAsync(token);
         RecordWrite write = await states.ChangeAsync<T>(
             state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
         if (!write.Applied && change.Facts.MayExpire && expected is not null

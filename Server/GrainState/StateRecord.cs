@@ -26,7 +26,21 @@ internal readonly record struct StateRecord(GrainId Grain, string Name)
         }
         catch (JsonException failure) when (failure.GetBaseException() is MissingClassException missing)
         {
-            throw new InvalidDataException($"The state '{Name}' of {Grain} cannot be read. {missing.Message}");
+            throw Unreadable(missing);
+        }
+    }
+
+    /// <inheritdoc cref="Deserialize"/>
+    public async ValueTask<T?> DeserializeAsync<T>(
+        ReadOnlyMemory<byte> bytes, OrleansRaftStateOptions options, CancellationToken token)
+    {
+        try
+        {
+            return await options.DeserializeAsync<T>(bytes, token);
+        }
+        catch (JsonException failure) when (failure.GetBaseException() is MissingClassException missing)
+        {
+            throw Unreadable(missing);
         }
     }
 
@@ -38,4 +52,7 @@ internal readonly record struct StateRecord(GrainId Grain, string Name)
     public InconsistentStateException Conflict(string? stored, string? expected) => new(
         $"The state '{Name}' of {Grain} has changed since it was read (version {stored ?? "none"}, expected "
         + $"{expected ?? "none"}). Nothing was written. Read the state again.", stored, expected);
+
+    private InvalidDataException Unreadable(MissingClassException missing) =>
+        new($"The state '{Name}' of {Grain} cannot be read. {missing.Message}");
 }

@@ -57,6 +57,7 @@ internal static class ProviderServices
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.AddCheckedOptions(name, configure, options => options.Validate());
         services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
+        services.AddJob<MemberNamesJob>();
         services.AddOptions<T>(name).PostConfigure<IServiceProvider>((options, provider) =>
         {
             options.GrainStorageSerializer ??= provider.GetKeyedService<IGrainStorageSerializer>(name)

@@ -47,9 +47,11 @@ internal sealed class RaftTransactionalStorage<TState>(
             ? serializer.Deserialize<TransactionalRecord>(bytes) ?? throw RowFormat.Unreadable(key)
             : TransactionalRecord.Empty;
         _version = stored.Version;
+        var pending = new List<PendingTransactionState<TState>>();
+        foreach (PreparedState prepared in _record.Pending) pending.Add(await UnpackAsync(prepared));
         return new TransactionalStorageLoadResponse<TState>(_version.ETag,
-            _record.Committed is { } committed ? Unpack(committed).State : new TState(),
-            _record.Committed?.SequenceId ?? 0, _record.Metadata, Array.ConvertAll(_record.Pending, Unpack));
+            _record.Committed is { } committed ? (await UnpackAsync(committed)).State : new TState(),
+            _record.Committed?.SequenceId ?? 0, _record.Metadata, pending);
     }
 
     public async Task<string> Store(string? expectedETag, TransactionalStateMetaData metadata,
@@ -60,8 +62,9 @@ internal sealed class RaftTransactionalStorage<TState>(
         IEnumerable<PreparedState> prepared =
             (statesToPrepare ?? []).Where(pending => pending.SequenceId >= (commitUpTo ?? 0)).Select(Pack);
         TransactionalRecord next = _record.Apply(metadata, prepared, commitUpTo, abortAfter);
-        RecordWrite write = await owner.WriteAsync(
-            serializer.SerializeToArray(next), _version, statesToPrepare is [_, ..], CancellationToken.None);
+        (byte[] bytes, bool prepares) = (serializer.SerializeToArray(next), statesToPrepare is [_, ..]);
+        await options.SaveNamesAsync(CancellationToken.None);
+        RecordWrite write = await owner.WriteAsync(bytes, _version, prepares, CancellationToken.None);
         string etag = state.ETagAfter(write, expectedETag)!;
         (_record, _version) = (next, write.Version);
         return etag;
@@ -70,12 +73,12 @@ internal sealed class RaftTransactionalStorage<TState>(
     private PreparedState Pack(PendingTransactionState<TState> pending) => new(pending.SequenceId,
         pending.TransactionId, pending.TimeStamp, pending.TransactionManager, state.Serialize(pending.State, options));
 
-    private PendingTransactionState<TState> Unpack(PreparedState prepared) => new()
+    private async Task<PendingTransactionState<TState>> UnpackAsync(PreparedState prepared) => new()
     {
         SequenceId = prepared.SequenceId,
         TransactionId = prepared.TransactionId,
         TimeStamp = prepared.TimeStamp,
         TransactionManager = prepared.Manager,
-        State = state.Deserialize<TState>(prepared.State, options) ?? new TState(),
+        State = await state.DeserializeAsync<TState>(prepared.State, options, CancellationToken.None) ?? new TState(),
     };
 }

@@ -1,43 +1,82 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Newtonsoft.Json;
-using Newtonsoft.Json.Serialization;
-using Orleans.Serialization;
-using Orleans.Serialization.Configuration;
-using Orleans.Serialization.TypeSystem;
+using Orleans.Raft.Extensions;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>The default format of states: Orleans' JSON, with the additions that make a state read back as it was
-/// written. Orleans' own JSON serializer can still read it.</summary>
+/// written. Whatever Orleans' own JSON serializer can read is written so that it still can.</summary>
 internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerializer
 {
-    private readonly JsonGrainStorageSerializer _writer = Create(services, reads: false);
-    private readonly JsonGrainStorageSerializer _reader = Create(services, reads: true);
+    private readonly Lazy<StateCodecs> _codecs = new(() => new StateCodecs(services));
 
-    public BinaryData Serialize<T>(T? input) => _writer.Serialize(input);
+    public StateCodecs Codecs => _codecs.Value;
 
-    public T? Deserialize<T>(BinaryData input) => _reader.Deserialize<T>(input);
+    /// <summary>Call <see cref="NamedStates.SaveNamesAsync"/> before the bytes are stored.</summary>
+    /// <exception cref="ArgumentException">The state could not be read back.</exception>
+    public BinaryData Serialize<T>(T? input) =>
+        new(Codecs.IsCompiled ? StateWriter.Write(Codecs, input, typeof(T)) : WriteAndCheck(input, typeof(T)));
 
-    /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
-    private static JsonGrainStorageSerializer Create(IServiceProvider services, bool reads)
+    /// <remarks>Blocks for one read of the store when this silo first meets a name that the class lacks. Grains use
+    /// <see cref="DeserializeAsync"/>.</remarks>
+    public T? Deserialize<T>(BinaryData input)
     {
-        var settings = new JsonSerializerSettings(
-            services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
-        if (settings.SerializationBinder is { } binder)
+        T? state;
+        while (!TryRead(input.ToMemory(), out state, out UnknownName[] unknown))
         {
-            settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(),
-                services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
+            services.GetRequiredService<ProviderRuntime>().Start(() => LookUpAsync(unknown, CancellationToken.None))
+                .GetAwaiter().GetResult();
         }
-        IContractResolver own = settings.ContractResolver ?? new DefaultContractResolver();
-        // An application that has written its own resolver decides itself which members are stored, and how.
-        if (own.GetType() == typeof(DefaultContractResolver)
-            || own.GetType() == typeof(CamelCasePropertyNamesContractResolver))
+        return state;
+    }
+
+    public async ValueTask<T?> DeserializeAsync<T>(ReadOnlyMemory<byte> stored, CancellationToken token)
+    {
+        T? state;
+        while (!TryRead(stored, out state, out UnknownName[] unknown)) await LookUpAsync(unknown, token);
+        return state;
+    }
+
+    private async Task LookUpAsync(UnknownName[] unknown, CancellationToken token)
+    {
+        foreach (IGrouping<ClassMembers, UnknownName> some in unknown.GroupBy(name => name.Class))
         {
-            settings.ContractResolver = new StateContracts((DefaultContractResolver)own, settings.Converters, reads);
+            var rows = new List<ClassRow>();
+            foreach (ClassRow own in some.Key.Rows) rows.Add(await Codecs.Names.ReadAsync(own, token));
+            foreach (UnknownName name in some) some.Key.Settle(name.Name, rows);
         }
-        return new JsonGrainStorageSerializer(new OrleansJsonSerializer(
-            Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings })));
+    }
+
+    /// <returns>False if the state has names that must be looked up first.</returns>
+    private bool TryRead<T>(ReadOnlyMemory<byte> stored, out T? state, out UnknownName[] unknown)
+    {
+        var reader = new StateReader(Codecs, stored);
+        state = default;
+        try
+        {
+            state = (T?)(Codecs.IsCompiled ? reader.Read(typeof(T)) : Codecs.Json.Read(stored.Span, typeof(T)));
+        }
+        catch (Exception) when (reader.Unknown.Length > 0)
+        {
+            // A constructor may have missed the value of a renamed member. Any other failure comes again.
+        }
+        unknown = reader.Unknown;
+        return unknown.Length == 0;
+    }
+
+    /// <summary>With an application's own settings, only reading shows whether a state can be read.</summary>
+    private byte[] WriteAndCheck(object? state, Type declared)
+    {
+        byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
+        try
+        {
+            Codecs.Json.Read(json, declared);
+            return json;
+        }
+        catch (Exception failure)
+        {
+            throw new ArgumentException(
+                $"A {declared} could not be read back, so nothing was written. {failure.Message}");
+        }
     }
 }

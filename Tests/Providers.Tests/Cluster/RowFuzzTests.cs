@@ -38,6 +38,8 @@ public sealed class RowFuzzTests
             row => IndexCatalog.Decode(Key, row).Encode()),
         ["reminder"] = (new ReminderRow([1], [2], "name", Time.UtcDateTime, TimeSpan.FromDays(1), "e").Encode(),
             row => ReminderRow.Decode(Key, row).Encode()),
+        ["class"] = (new Server.ClassRow("c", [(0, "a"), (-1, "b")]).Encode(),
+            row => Server.ClassRow.Decode("c", Key, row).Encode()),
     };
 
     public static TheoryData<string> Names => [.. Formats.Keys];
@@ -62,7 +64,7 @@ public sealed class RowFuzzTests
     /// <summary>These rows are in users' stores.</summary>
     [Fact]
     public void The_rows_keep_their_bytes() => Assert.Equal(
-        "B457948674BBE8F2", Convert.ToHexString(SHA256.HashData(
+        "2EB1F5E8B0795E47", Convert.ToHexString(SHA256.HashData(
             [.. Formats.Values.SelectMany(format => format.Row), .. Stream.Hash.ToByteArray()]))[..16]);
 
     private static byte[] Damage(byte[] valid, Random random)

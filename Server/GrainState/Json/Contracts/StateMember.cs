@@ -17,6 +17,7 @@ internal sealed class StateMember(IValueProvider inner, bool hasPublicSetter, Ac
     bool isSetAfterConstructor) : IValueProvider
 {
     private static readonly ConcurrentDictionary<Type, bool> s_isMutable = new();
+    private static readonly ConcurrentDictionary<Type, bool> s_canCreate = new();
 
     public static bool HasItems(object collection) => ((IEnumerable)collection).Cast<object>().Any();
 
@@ -28,7 +29,8 @@ internal sealed class StateMember(IValueProvider inner, bool hasPublicSetter, Ac
     {
         // Here Json.NET has made a new collection without asking for the initial one.
         if (isSetAfterConstructor && value is IEnumerable && inner.GetValue(target) is { } initial
-            && initial.GetType() == value.GetType() && OwnComparerOf(initial) is { } comparer
+            && initial.GetType() == value.GetType() && Comparers.OwnOf(initial) is { } comparer
+            && Comparers.OwnOf(value) is null
             && value.GetType().GetConstructor([value.GetType(), comparer.GetType()]) is { } copy)
         {
             value = copy.Invoke([value, comparer]);
@@ -42,22 +44,10 @@ internal sealed class StateMember(IValueProvider inner, bool hasPublicSetter, Ac
     {
         ValueType or string => false,
         IEnumerable when isSetAfterConstructor => !HasItems(initial),
-        IEnumerable => !hasPublicSetter || OwnComparerOf(initial) is not null,
-        _ => (!hasPublicSetter || !StateContracts.CanCreate(initial.GetType()))
+        IEnumerable => !hasPublicSetter || Comparers.OwnOf(initial) is not null,
+        _ => (!hasPublicSetter || !s_canCreate.GetOrAdd(initial.GetType(), StateContracts.CanCreate))
             && s_isMutable.GetOrAdd(initial.GetType(), IsMutable),
     };
-
-    /// <summary>JSON does not hold a collection's comparer, so only the initial value has it.</summary>
-    private static object? OwnComparerOf(object collection)
-    {
-        if (collection.GetType().GetProperty("Comparer") is not { PropertyType.GenericTypeArguments: [Type key] } own)
-            return null;
-        object? comparer = own.GetValue(collection);
-        bool isDefault = comparer == DefaultOf(typeof(EqualityComparer<>)) || comparer == DefaultOf(typeof(Comparer<>));
-        return isDefault ? null : comparer;
-
-        object? DefaultOf(Type kind) => kind.MakeGenericType(key).GetProperty("Default")!.GetValue(null);
-    }
 
     /// <summary>An immutable object is never filled, because other states may share it.</summary>
     private static bool IsMutable(Type type) =>

@@ -1,0 +1,54 @@
+using Orleans.Serialization;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Orleans' binary serializer, for the values that JSON cannot hold.</summary>
+internal sealed class BinaryValues(Serializer serializer)
+{
+    public bool Knows(Type type) => serializer.CanSerialize(type);
+
+    /// <returns>Null if the serializer does not know some part of the value.</returns>
+    public byte[]? TryWrite(object? value)
+    {
+        try
+        {
+            return value is null || Knows(value.GetType()) ? serializer.SerializeToArray(value) : null;
+        }
+#pragma warning disable CA1031 // A codec may throw anything.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
+    }
+
+    /// <returns>Null unless the bytes can be read again.</returns>
+    public byte[]? TryWrite(object value, out object? copy)
+    {
+        copy = null;
+        try
+        {
+            if (TryWrite(value) is not { } bytes) return null;
+            copy = Read(bytes);
+            return bytes;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    /// <exception cref="InvalidDataException">The bytes are damaged, or name a class that does not exist.</exception>
+    public object? Read(byte[] bytes)
+    {
+        try
+        {
+            return serializer.Deserialize<object>(bytes);
+        }
+        catch (Exception failure)
+        {
+            throw new InvalidDataException(
+                $"A value of the state that is kept in Orleans' binary format cannot be read. {failure.Message}");
+        }
+    }
+}

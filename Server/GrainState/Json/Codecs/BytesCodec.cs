@@ -1,0 +1,55 @@
+using System.Text.Json;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>An array of bytes is <c>{"$type":NAME,"$value":BASE64}</c>.</summary>
+internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), codecs)
+{
+    public static void Write(JsonOutput output, ReadOnlySpan<byte> quotedType, byte[] bytes)
+    {
+        output.Add("{\"$type\":"u8);
+        output.Add(quotedType);
+        output.Add(",\"$value\":"u8);
+        output.AddBase64(bytes);
+        output.Add('}');
+    }
+
+    /// <summary>Reads a value in Orleans' binary format, from the value of its <c>$type</c>.</summary>
+    public static object? ReadValue(ref Utf8JsonReader json, BinaryValues binary) =>
+        json.Read() && ReadBytes(ref json) is { } bytes ? binary.Read(bytes) : null;
+
+    public override void Write(StateWriter writer, object value, Codec declared) =>
+        Write(writer.Output, Name.Quoted, (byte[])value);
+
+    public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing) =>
+        ReadBytes(ref json);
+
+    private static byte[]? ReadBytes(ref Utf8JsonReader json) =>
+        json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual("$value"u8) && json.Read()
+        && json.TokenType == JsonTokenType.String && json.TryGetBytesFromBase64(out byte[]? bytes) ? bytes : null;
+}
+
+/// <summary>A <see cref="JsonElement"/> is <c>{"$type":NAME,"$value":JSON}</c>.</summary>
+internal sealed class JsonElementCodec(StateCodecs codecs) : Codec(typeof(JsonElement), codecs)
+{
+    private static readonly JsonSerializerOptions Deep = new() { MaxDepth = StateWriter.MaxDepth };
+
+    public override bool CanStandFor(Codec declared) => true;
+
+    public override void Write(StateWriter writer, object value, Codec declared)
+    {
+        writer.Output.Add("{\"$type\":"u8);
+        writer.Output.Add(Name.Quoted);
+        if (value is JsonElement { ValueKind: not JsonValueKind.Undefined } element)
+        {
+            writer.Output.Add(",\"$value\":"u8);
+            writer.Output.Add(JsonSerializer.SerializeToUtf8Bytes(element, Deep));
+        }
+        writer.Output.Add('}');
+    }
+
+    public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing) =>
+        json.TokenType == JsonTokenType.EndObject ? default(JsonElement)
+        : json.ValueSpan.SequenceEqual("$value"u8) ? JsonElement.ParseValue(ref json)
+        : null;
+}

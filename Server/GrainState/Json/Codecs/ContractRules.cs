@@ -1,0 +1,75 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Tells the classes that <see cref="ObjectCodec"/> treats as Json.NET does, and brings back whole.</summary>
+internal static class ContractRules
+{
+    public const BindingFlags Declared =
+        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    public static bool IsPlain(JsonContainerContract contract) => contract is
+    {
+        InternalConverter: null, IsReference: null, ItemConverter: null, ItemIsReference: null,
+        ItemTypeNameHandling: null, ItemReferenceLoopHandling: null, OnErrorCallbacks.Count: 0,
+    };
+
+    /// <summary>Whether the class uses features of Json.NET that the codecs do not have.</summary>
+    public static bool IsCustomized(JsonObjectContract contract) => contract.InternalConverter is null
+        && (!IsPlain(contract) || !contract.Properties.All(IsPlain) || contract is not
+        {
+            ExtensionDataGetter: null, ExtensionDataSetter: null, ItemRequired: null, ItemNullValueHandling: null,
+            MissingMemberHandling: null, MemberSerialization: not MemberSerialization.Fields,
+        });
+
+    /// <summary>Whether the JSON has everything that Orleans' binary serializer would store.</summary>
+    public static bool HoldsAll(JsonObjectContract contract, BinaryValues binary)
+    {
+        Type type = contract.CreatedType;
+        if (type.IsAssignableTo(typeof(ITuple))) return true;
+        bool isMarked = type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
+        if (!isMarked && binary.Knows(type)) return false;
+        string[] needed = [.. MemberIds.Levels(type).SelectMany(level =>
+            level.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
+                ? MemberIds.Of(level).Select(member => member.Name)
+                : level.GetFields(Declared).Select(field => MemberIds.NameOf(field)))];
+        return needed.Distinct().Count() == needed.Length && needed.All(name =>
+            contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
+            && (member.Ignored || (member.Readable && (member.Writable || ParameterOf(contract, member) >= 0))));
+    }
+
+    public static bool UsesParameters(JsonObjectContract contract) =>
+        contract.OverrideCreator is not null
+            || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
+
+    /// <summary>The position of the constructor's parameter that gets the member's value, or -1.</summary>
+    public static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
+        UsesParameters(contract)
+            && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
+            ? contract.CreatorParameters.IndexOf(match)
+            : -1;
+
+    /// <summary>Whether each parameter of the constructor can take the value of one member.</summary>
+    public static bool FillsParameters(JsonObjectContract contract) => !UsesParameters(contract)
+        || contract.CreatorParameters.Index().All(parameter => IsPlain(parameter.Item)
+            && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray()
+                is [{ Ignored: false } member]
+            && member.PropertyType!.IsAssignableTo(parameter.Item.PropertyType)
+            && member.Converter?.GetType() == parameter.Item.Converter?.GetType());
+
+    private static bool IsPlain(JsonProperty member) => member.Ignored || (member is
+    {
+        Required: Required.Default, IsReference: null, TypeNameHandling: null, ObjectCreationHandling: null,
+        ReferenceLoopHandling: null, ItemConverter: null, ItemIsReference: null, ItemTypeNameHandling: null,
+        ItemReferenceLoopHandling: null, GetIsSpecified: null, SetIsSpecified: null,
+        PropertyType: { IsByRef: false, IsPointer: false, IsByRefLike: false },
+    } && (member.DefaultValueHandling ?? DefaultValueHandling.Ignore) switch
+    {
+        DefaultValueHandling.Include => true,
+        DefaultValueHandling.Ignore => member.DefaultValue is null,
+        _ => false,
+    } && !member.PropertyName!.Contains(',', StringComparison.Ordinal));
+}

@@ -1,0 +1,117 @@
+using System.Linq.Expressions;
+using System.Reflection;
+using System.Text;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>One member of a class.</summary>
+internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
+{
+    public JsonProperty Property => property;
+
+    public string Name => property.PropertyName!;
+
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(property.PropertyName!);
+
+    /// <summary>The name as it stands between quotes.</summary>
+    public byte[] EscapedName { get; } = JsonOutput.Quote(property.PropertyName!)[1..^1];
+
+    public Codec Declared => field ??= codecs.Of(property.PropertyType!);
+
+    /// <inheritdoc cref="ContractRules.ParameterOf"/>
+    public int Parameter { get; } = ContractRules.ParameterOf(owner, property);
+
+    /// <summary>Whether no setter or constructor takes the stored value.</summary>
+    public bool IsComputed => !property.Writable && Parameter < 0;
+
+    /// <summary>Whether Json.NET gives the member's value an <c>$id</c>.</summary>
+    public bool HasId { get; } = property.Writable || owner.CreatorParameters.Contains(property.PropertyName!);
+
+    /// <summary>The comparer of the member's initial value.</summary>
+    public Lazy<object?> InitialComparer { get; set; } = null!;
+
+    public static MemberCodec Create(JsonObjectContract owner, JsonProperty property, StateCodecs codecs) =>
+        (MemberCodec)Activator.CreateInstance(
+            typeof(MemberCodec<>).MakeGenericType(property.PropertyType!), owner, property, codecs)!;
+
+    /// <summary>Writes a comma, the name and the value, unless Json.NET leaves the member out.</summary>
+    /// <returns>Whether <c>$defaults</c> is to name the member.</returns>
+    public abstract bool Write(StateWriter writer, object target);
+
+    /// <summary>Sets a stored value, unless Json.NET ignores it.</summary>
+    public abstract void Set(object target, object? value);
+
+    public abstract void SetDefault(object target);
+
+    public override string ToString() => $"{owner.CreatedType}.{property.UnderlyingName}";
+}
+
+internal sealed class MemberCodec<T> : MemberCodec
+{
+    private readonly T _default = typeof(T).IsValueType ? Activator.CreateInstance<T>() : default!;
+    private readonly byte[] _label;
+    private readonly Func<object, T>? _get;
+    private readonly bool _omitsDefault;
+
+    public MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
+        : base(owner, property, codecs)
+    {
+        _label = [.. ",\""u8, .. EscapedName, .. "\":"u8];
+        _get = property.Readable ? CompileGetter(property) : null;
+        // Json.NET compares a character with the number zero, which it never equals.
+        _omitsDefault = (property.DefaultValueHandling != DefaultValueHandling.Include && typeof(T) != typeof(char))
+            || (_default is null && property.NullValueHandling != NullValueHandling.Include);
+    }
+
+    public override bool Write(StateWriter writer, object target)
+    {
+        if (_get is null || Property.ShouldSerialize?.Invoke(target) == false) return false;
+        T value = _get(target);
+        bool isDefault = IsDefault(value);
+        if (isDefault && _omitsDefault) return Property.Writable;
+        writer.Output.Add(_label);
+        if (Property.Converter is { } converter && value is not null)
+            writer.WriteByJsonNet(value, typeof(T), converter);
+        else if (Declared is LeafCodec<T> leaf && value is not null) leaf.Write(writer.Output, value);
+        else WriteNested(writer, target, value);
+        return isDefault && Property.Writable;
+    }
+
+    public override void Set(object target, object? value)
+    {
+        if (!_omitsDefault || (value is not null && !(value is T typed && IsDefault(typed))))
+            Property.ValueProvider!.SetValue(target, value);
+    }
+
+    public override void SetDefault(object target)
+    {
+        // The setter may refuse null, so it is called only if needed.
+        if (Property.Writable && _get is not null && !IsDefault(_get(target)))
+            Property.ValueProvider!.SetValue(target, _default);
+    }
+
+    private static Func<object, T> CompileGetter(JsonProperty property)
+    {
+        Type owner = property.DeclaringType!;
+        MemberInfo member = owner.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property,
+            ContractRules.Declared).First(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
+        ParameterExpression target = Expression.Parameter(typeof(object));
+        return Expression.Lambda<Func<object, T>>(
+            Expression.MakeMemberAccess(Expression.Convert(target, owner), member), target).Compile();
+    }
+
+    private bool IsDefault(T value) =>
+        _default is null ? value is null : EqualityComparer<T>.Default.Equals(value, _default);
+
+    private void WriteNested(StateWriter writer, object target, object? value)
+    {
+        (MemberCodec? member, object? owner, int depth, bool isComputed) =
+            (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed);
+        (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed) =
+            (this, target, writer.Depth, isComputed || IsComputed);
+        writer.WriteObject(value, Declared);
+        (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed) = (member, owner, depth, isComputed);
+    }
+}

@@ -1,0 +1,125 @@
+using System.Collections;
+using System.Text.Json;
+using Newtonsoft.Json.Serialization;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// The codec of every other type. Json.NET writes the value, and a trial read shows whether it comes back. If it does
+/// not, Orleans' binary format keeps it.
+/// </summary>
+internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : Codec(contract.UnderlyingType, codecs)
+{
+    // With Json.NET's rarer attributes, the application says itself what is stored.
+    private readonly bool _mayBeBinary =
+        contract is not JsonObjectContract members || !ContractRules.IsCustomized(members);
+
+    public override bool IgnoresOtherMembers => contract
+        is JsonObjectContract { InternalConverter: null, ExtensionDataSetter: null, MissingMemberHandling: null }
+        or JsonISerializableContract;
+
+    public override bool IsFreeForm => contract is JsonLinqContract || contract.InternalConverter is not null;
+
+    /// <summary>Whether Json.NET gives the value its own type when it reads a member of the type object.</summary>
+    public static bool IsPlain(object value) => value switch
+    {
+        string text => !text.StartsWith("/Date(", StringComparison.Ordinal) && (text.Length < 19 || text[10] != 'T'),
+        double number => double.IsFinite(number),
+        _ => value is long or bool or DateTime,
+    };
+
+    /// <param name="mayBeBinary">False leaves only a warning or a refusal.</param>
+    public static void WriteChecked(StateWriter writer, object value, Codec declared, bool mayBeBinary)
+    {
+        if (!writer.IsComputed && !writer.IsReferenced(writer, value))
+        {
+            StateCodecs codecs = writer.Codecs;
+            if (TryCopy(codecs.Json, value, declared.Type, out byte[] json, out object? copy) is { } failure)
+            {
+                if (!mayBeBinary) throw writer.Refuse(value, failure);
+                WriteUnreadable(writer, value, declared, failure);
+                return;
+            }
+            if (!value.GetType().IsValueType || !value.Equals(copy))
+                KeepLoss(writer, value, copy, json, declared.Type, mayBeBinary);
+        }
+        writer.WriteByJsonNet(value, declared.Type);
+    }
+
+    /// <summary>Writes a value that Json.NET cannot read. Earlier versions fail on it, and so do not erase
+    /// it.</summary>
+    /// <exception cref="ArgumentException">The binary serializer cannot keep it either.</exception>
+    public static void WriteUnreadable(StateWriter writer, object value, Codec declared, string reason)
+    {
+        if (writer.Codecs.Binary.TryWrite(value, out _) is { } bytes)
+            BytesCodec.Write(writer.Output, "\"$binary\""u8, bytes);
+        else if (CollectionCodecs.CopyFor(value, declared.Type) is { } usual && usual.GetType() != value.GetType())
+            writer.WriteObject(usual, declared);
+        else throw writer.Refuse(value, reason);
+    }
+
+    public override bool CanStandFor(Codec declared) => true;
+
+    public override bool CanFill(object existing) => !Type.IsValueType
+        && existing is not IEnumerable or IList { IsFixedSize: false } or IDictionary { IsReadOnly: false };
+
+    public override void Write(StateWriter writer, object value, Codec declared)
+    {
+        if (contract is JsonLinqContract && declared.IsFreeForm) writer.WriteByJsonNet(value, declared.Type);
+        else WriteChecked(writer, value, declared, _mayBeBinary);
+    }
+
+    public override bool TryReadPlain(ref Utf8JsonReader json, out object? value)
+    {
+        value = Type != typeof(object) ? null : json.TokenType switch
+        {
+            JsonTokenType.True or JsonTokenType.False => json.GetBoolean(),
+            JsonTokenType.Number when json.TryGetInt64(out long number) => number,
+            _ => StateReader.TextOf(ref json),
+        };
+        return value is not null && IsPlain(value);
+    }
+
+    private static void KeepLoss(
+        StateWriter writer, object value, object? copy, byte[] json, Type declared, bool mayBeBinary)
+    {
+        StateCodecs codecs = writer.Codecs;
+        byte[]? bytes = mayBeBinary ? codecs.Binary.TryWrite(value) : null;
+        bool isSame = copy?.GetType() == value.GetType() && (bytes is null
+            ? IsWrittenAs(copy)
+            : bytes.AsSpan().SequenceEqual(codecs.Binary.TryWrite(copy)));
+        if (isSame) return;
+        // The binary format has only the members with [Id], so it may lose more than the JSON does.
+        bool isBetter = bytes is not null && codecs.Binary.TryWrite(value, out object? exact) is not null
+            && (IsWrittenAs(exact) || copy?.GetType() != value.GetType() || !IsWrittenAs(copy));
+        writer.Keep(ExactKind.Value, isBetter ? bytes : null, $"JSON does not hold all of a {value.GetType()}");
+
+        bool IsWrittenAs(object? other) =>
+            Attempt(() => codecs.Json.Write(other, declared), out byte[]? text) is null
+                && json.AsSpan().SequenceEqual(text);
+    }
+
+    /// <returns>Why Json.NET cannot write the value or read it back; null if it can.</returns>
+    private static string? TryCopy(JsonNet net, object value, Type declared, out byte[] json, out object? copy)
+    {
+        string? failure = Attempt(() => net.Write(value, declared), out byte[]? text);
+        (json, copy) = (text!, null);
+        return failure ?? Attempt(() => net.Read(text, declared), out copy);
+    }
+
+    private static string? Attempt<T>(Func<T> work, out T? result)
+    {
+        try
+        {
+            result = work();
+            return null;
+        }
+#pragma warning disable CA1031 // Constructors, accessors and converters may throw anything.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            result = default;
+            return failure.InnerException is { } inner ? $"{failure.Message} {inner.Message}" : failure.Message;
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Newtonsoft.Json.Serialization;
+using Orleans.Serialization;
+using Orleans.Serialization.TypeSystem;
+using JsonConverter = Newtonsoft.Json.JsonConverter;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Chooses the codec of each type, and holds what the codecs share. Thread-safe.</summary>
+internal sealed class StateCodecs
+{
+    private readonly ConcurrentDictionary<Type, Codec> _byType = new();
+    private readonly ConcurrentDictionary<string, Codec> _byName = new();
+    private readonly TypeResolver _types;
+
+    public StateCodecs(IServiceProvider services)
+    {
+        _types = services.GetRequiredService<TypeResolver>();
+        Json = new(services);
+        IsCompiled = Json.IsUsual;
+        Binary = new(services.GetRequiredService<Serializer>());
+        Log = new(services.GetRequiredService<ILogger<StateJson>>());
+        Names = new(services, Log);
+    }
+
+    /// <summary>False if the application's settings leave all states to Json.NET.</summary>
+    public bool IsCompiled { get; }
+
+    public JsonNet Json { get; }
+
+    public BinaryValues Binary { get; }
+
+    public StateJsonLog Log { get; }
+
+    public MemberNames Names { get; }
+
+    public Codec Of(Type type) => _byType.GetOrAdd(type, static (type, codecs) => codecs.Create(type), this);
+
+    /// <summary>For a value that Json.NET gets by itself, such as a whole state. It is never nullable.</summary>
+    public Codec OfRoot(Type type) => Of(Nullable.GetUnderlyingType(type) ?? type);
+
+    /// <summary>Finds the codec for a stored <c>$type</c>; null if that cannot stand for the declared type.</summary>
+    public Codec? Find(string name, Codec declared)
+    {
+        if (!_byName.TryGetValue(name, out Codec? codec))
+        {
+            Type? type = TypeName.Bind(name, Json.Settings, out _) ?? Resolve(name);
+            if (type is null || type.ContainsGenericParameters || !type.IsAssignableTo(declared.Type)) return null;
+            _byName[name] = codec = Of(type);
+        }
+        return codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
+    }
+
+    private Type? Resolve(string name)
+    {
+        try
+        {
+            return _types.TryResolveType(name, out Type? type) ? type : null;
+        }
+        catch (Exception failure) when (failure is TypeLoadException or IOException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    private Codec Create(Type type)
+    {
+        JsonContract contract = Json.Settings.ContractResolver.ResolveContract(type);
+        JsonConverter? converter =
+            contract.Converter ?? Json.Settings.Converters.FirstOrDefault(one => one.CanConvert(type));
+        if (converter is not null) return new ConvertedCodec(type, this, converter);
+        // A converter for a struct does not apply to a nullable one.
+        Type inner = Nullable.GetUnderlyingType(type) ?? type;
+        if (type == typeof(byte[])) return new BytesCodec(this);
+        if (inner == typeof(JsonElement)) return new JsonElementCodec(this);
+        if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>))
+            return (Codec)Activator.CreateInstance(typeof(PairCodec<,>)
+                .MakeGenericType(type.GenericTypeArguments), this)!;
+        return LeafCodecs.Create(inner, this) ?? CollectionCodecs.Create(contract, this)
+            ?? ObjectCodec.Create(contract, this) ?? new OpaqueCodec(contract, this);
+    }
+}

@@ -1,0 +1,141 @@
+using System.Globalization;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
+using Orleans.Serialization.TypeSystem;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Json.NET with the silo's settings. It defines the format, and handles the values that have no compiled
+/// codec.</summary>
+internal sealed class JsonNet
+{
+    /// <summary>Twice <see cref="StateWriter.MaxDepth"/> and more, because a list takes two levels of JSON.</summary>
+    public const int MaxDepth = 4096;
+
+    private readonly JsonSerializerSettings _writes;
+    private readonly JsonSerializerSettings _reads;
+
+    public JsonNet(IServiceProvider services)
+    {
+        (_writes, _reads) = (Copy(services, reads: false), Copy(services, reads: true));
+        Settings = JsonSerializer.CreateDefault(_reads);
+    }
+
+    /// <summary>The settings for reading, with <see cref="JsonConvert.DefaultSettings"/> applied.</summary>
+    public JsonSerializer Settings { get; }
+
+    /// <summary>Whether the settings are Orleans' own, apart from converters and names. The codecs know no
+    /// others.</summary>
+    public bool IsUsual => Settings is
+    {
+        ContractResolver: StateContracts, TypeNameHandling: TypeNameHandling.All, Formatting: Formatting.None,
+        PreserveReferencesHandling: PreserveReferencesHandling.Objects, NullValueHandling: NullValueHandling.Ignore,
+        DefaultValueHandling: DefaultValueHandling.Ignore, MissingMemberHandling: MissingMemberHandling.Ignore,
+        ConstructorHandling: ConstructorHandling.AllowNonPublicDefaultConstructor, EqualityComparer: null,
+        ObjectCreationHandling: ObjectCreationHandling.Auto, ReferenceLoopHandling: ReferenceLoopHandling.Error,
+        MetadataPropertyHandling: MetadataPropertyHandling.Default, StringEscapeHandling: StringEscapeHandling.Default,
+        DateFormatHandling: DateFormatHandling.IsoDateFormat, DateTimeZoneHandling: DateTimeZoneHandling.RoundtripKind,
+        DateParseHandling: DateParseHandling.DateTime, FloatFormatHandling: FloatFormatHandling.String,
+        FloatParseHandling: FloatParseHandling.Double, TraceWriter: null, Culture.Name: "",
+    } && Settings.DateFormatString == new JsonSerializerSettings().DateFormatString
+        && _reads is { Error: null, ReferenceResolverProvider: null };
+
+    /// <param name="references">The objects of the state that the value is a part of; null if it stands alone.</param>
+    /// <param name="converter">The converter of the member that holds the value.</param>
+    public byte[] Write(object? value, Type declared, IReferenceResolver? references = null,
+        JsonConverter? converter = null)
+    {
+        if (converter is not { CanWrite: true } && Nullable.GetUnderlyingType(declared) is not null)
+            return WriteNullable(value, declared, references);
+        JsonSerializer serializer = Create(_writes, references);
+        using var text = new StringWriter(CultureInfo.InvariantCulture);
+        using (var writer = new JsonTextWriter(text) { Formatting = serializer.Formatting })
+        {
+            if (converter is { CanWrite: true }) converter.WriteJson(writer, value, serializer);
+            else serializer.Serialize(writer, value, declared);
+        }
+        return Encoding.UTF8.GetBytes(text.ToString());
+    }
+
+    /// <param name="existing">The member's initial value, if that is to be filled.</param>
+    /// <inheritdoc cref="Write"/>
+    public object? Read(ReadOnlySpan<byte> json, Type declared, IReferenceResolver? references = null,
+        JsonConverter? converter = null, object? existing = null)
+    {
+        string text = Encoding.UTF8.GetString(json);
+        if (string.IsNullOrWhiteSpace(text)) return null;
+        JsonSerializer serializer = Create(_reads, references);
+        bool fills = existing is not null && converter is not { CanRead: true };
+        using var reader = new JsonTextReader(new StringReader(fills ? $"{{\"Value\":{text}}}" : text));
+        reader.MaxDepth = serializer.MaxDepth;
+        // Orleans' converters would take a grain's key for a date, and change it.
+        if (declared == typeof(GrainId) || declared.IsAssignableTo(typeof(IAddressable)))
+            reader.DateParseHandling = DateParseHandling.None;
+        if (converter is { CanRead: true } && reader.Read())
+            return converter.ReadJson(reader, declared, existing, serializer);
+        serializer.CheckAdditionalContent = true;
+        if (!fills) return serializer.Deserialize(reader, declared);
+        var holder = (IHolder)Activator.CreateInstance(typeof(Holder<>).MakeGenericType(declared), [existing])!;
+        serializer.Populate(reader, holder);
+        return holder.Value;
+    }
+
+    /// <summary>Json.NET uses the contract of a nullable type only for a member or an item.</summary>
+    private byte[] WriteNullable(object? value, Type declared, IReferenceResolver? references)
+    {
+        var one = Array.CreateInstance(declared, 1);
+        one.SetValue(value, 0);
+        byte[] json = Write(one, one.GetType(), references);
+        ReadOnlySpan<byte> start = "\"$values\":["u8;
+        return json[(json.AsSpan().IndexOf(start) + start.Length)..^"]}".Length];
+    }
+
+    private static JsonSerializer Create(JsonSerializerSettings settings, IReferenceResolver? references)
+    {
+        JsonSerializer serializer = JsonSerializer.CreateDefault(settings);
+        if (references is not null) serializer.ReferenceResolver = references;
+        return serializer;
+    }
+
+    /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
+    private static JsonSerializerSettings Copy(IServiceProvider services, bool reads)
+    {
+        var settings = new JsonSerializerSettings(
+            services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
+        if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = StateWriter.MaxDepth;
+        if (settings.SerializationBinder is { } binder)
+        {
+            settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(),
+                services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
+        }
+        IContractResolver own = settings.ContractResolver ?? new DefaultContractResolver();
+        // An application that has written its own resolver decides itself which members are stored, and how.
+        if (own.GetType() == typeof(DefaultContractResolver)
+            || own.GetType() == typeof(CamelCasePropertyNamesContractResolver))
+        {
+            settings.ContractResolver = new StateContracts((DefaultContractResolver)own, settings.Converters, reads);
+        }
+        return settings;
+    }
+
+    private interface IHolder
+    {
+        object? Value { get; }
+    }
+
+    /// <summary>Json.NET fills an existing value only if it is a member of an object.</summary>
+    private sealed class Holder<T>(T value) : IHolder
+    {
+        private Holder() : this(default!)
+        {
+        }
+
+        public T Value { get; private set; } = value;
+
+        object? IHolder.Value => Value;
+    }
+}

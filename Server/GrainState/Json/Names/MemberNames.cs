@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Keeps a <see cref="ClassRow"/> in the store for each class that this silo's states use.
+/// Thread-safe.</summary>
+/// <remarks>Invariant: a silo stores a class's names before it stores a state with them. So a reader that meets an
+/// unknown name finds its id, whichever build has written the state.</remarks>
+internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
+{
+    private readonly Lock _lock = new();
+    private ImmutableDictionary<string, ClassRow> _all = ImmutableDictionary<string, ClassRow>.Empty;
+    private volatile ImmutableList<ClassRow> _unsaved = [];
+
+    private IKeyValueStore Store => services.GetStore();
+
+    public void Add(ClassRow row)
+    {
+        lock (_lock)
+        {
+            ClassRow? known = _all.GetValueOrDefault(row.Class);
+            ClassRow both = known?.With(row) ?? row;
+            if (both.Names.Length == known?.Names.Length) return;
+            (_all, _unsaved) = (_all.SetItem(row.Class, both), _unsaved.Add(both));
+        }
+    }
+
+    /// <summary>Stores the names of the classes that are new since the last call.</summary>
+    public Task SaveAsync(CancellationToken token) => _unsaved.IsEmpty ? Task.CompletedTask : SaveNewAsync(token);
+
+    /// <summary>Also stores the names that a restore has removed. Stale reads wake no idle group.</summary>
+    public async Task SaveAllAsync(CancellationToken token)
+    {
+        await SaveAsync(token);
+        foreach (ClassRow row in _all.Values) await SaveAsync(row, Consistency.Stale, token);
+    }
+
+    /// <summary>Reads all names that the class's ids have had.</summary>
+    public async Task<ClassRow> ReadAsync(ClassRow own, CancellationToken token)
+    {
+        ClassRow all = own with { Names = [] };
+        foreach (string name in own.OtherClasses.Append(own.Class))
+            all = all.With((await ReadAsync(name, default, token)).Row);
+        return all;
+    }
+
+    private async Task SaveNewAsync(CancellationToken token)
+    {
+        while (_unsaved is [ClassRow row, ..])
+        {
+            await SaveAsync(row, default, token);
+            lock (_lock) _unsaved = _unsaved.Remove(row);
+        }
+    }
+
+    private async Task SaveAsync(ClassRow own, Consistency consistency, CancellationToken token)
+    {
+        try
+        {
+            while (await ReadAsync(own.Class, consistency, token) is var (stored, version)
+                && stored.With(own).Names.Length > stored.Names.Length)
+            {
+                byte[] key = KeyOf(own.Class);
+                // A class that gets an alias takes its names along, because it may be renamed next.
+                byte[] row =
+                    (own.OtherClasses is [] ? stored : stored.With(await ReadAsync(own, token))).With(own).Encode();
+                if (await TryPutAsync(key, row, version, token)) return;
+                consistency = default;
+            }
+        }
+        catch (InvalidDataException failure)
+        {
+            log.CannotSave(failure.Message);
+        }
+    }
+
+    private async Task<bool> TryPutAsync(byte[] key, byte[] row, long version, CancellationToken token)
+    {
+        try
+        {
+            return (await Store.Transaction().RequireVersion(key, version).Put(key, row).UseReserve()
+                .CommitAsync(token)).Committed;
+        }
+        catch (OutcomeUnknownException)
+        {
+            // The next read shows the outcome.
+            return false;
+        }
+    }
+
+    private async Task<(ClassRow Row, long Version)> ReadAsync(
+        string name, Consistency consistency, CancellationToken token)
+    {
+        byte[] key = KeyOf(name);
+        return await Store.ReadAsync(key, new ReadOptions(Consistency: consistency), token) is { } row
+            ? (ClassRow.Decode(name, key, row.Value), row.Version)
+            : (new ClassRow(name, []), 0);
+    }
+
+    private byte[] KeyOf(string name) =>
+        ProviderKeys.Encode(ProviderKeys.Prefix("classes", services.GetCluster().ServiceId) + ProviderKeys.Part(name));
+}

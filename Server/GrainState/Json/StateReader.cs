@@ -1,0 +1,247 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using Newtonsoft.Json.Serialization;
+using JsonConverter = Newtonsoft.Json.JsonConverter;
+using JsonSerializationException = Newtonsoft.Json.JsonSerializationException;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Reads one state. A value that is not as its codec expects goes to Json.NET, which converts it or names the
+/// error.</summary>
+/// <remarks>A method that reads a value begins on its first token, and ends on its last.</remarks>
+internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> stored) : IReferenceResolver
+{
+    private readonly Dictionary<int, object> _objects = [];
+    private readonly HashSet<object> _collections = new(ReferenceEqualityComparer.Instance);
+    private Dictionary<int, object>? _lists;
+    private Dictionary<int, ExactValue>? _exact;
+    private HashSet<UnknownName>? _unknown;
+
+    // Where the present Utf8JsonReader begins. It is above zero while an earlier value is read again.
+    private int _origin;
+
+    public StateCodecs Codecs => codecs;
+
+    /// <summary>The stored names that their classes lack, and that this silo has not looked up yet.</summary>
+    public UnknownName[] Unknown => _unknown is null ? [] : [.. _unknown];
+
+    public static Utf8JsonReader Open(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = JsonNet.MaxDepth });
+        reader.Read();
+        return reader;
+    }
+
+    public object? Read(Type declared)
+    {
+        try
+        {
+            _exact = ExactValues.Find(stored.Span);
+            Utf8JsonReader json = Open(stored.Span);
+            object? state = Read(ref json, codecs.OfRoot(declared));
+            json.Read();
+            return state;
+        }
+        catch (JsonException)
+        {
+            // Json.NET accepts more, such as the comments of an edit by hand.
+            return codecs.Json.Read(stored.Span, declared);
+        }
+    }
+
+    /// <param name="existing">The member's initial value, if that is to be filled.</param>
+    public object? Read(ref Utf8JsonReader json, Codec declared, object? existing = null)
+    {
+        int start = OffsetOf(ref json);
+        ExactValue? exact = _exact?.GetValueOrDefault(start);
+        if (exact is { Kind: not ExactKind.Keys } && ValueOf(exact, declared) is { } value
+            && declared.Type.IsInstanceOfType(value))
+        {
+            json.Skip();
+            return Track(value);
+        }
+        if (json.TokenType == JsonTokenType.Null && declared is not ConvertedCodec { IsOrleans: false }) return null;
+        if (json.TokenType != JsonTokenType.StartObject)
+            return declared.TryReadPlain(ref json, out object? plain)
+                ? plain
+                : ReadByJsonNet(ref json, declared, existing);
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        int depth = json.CurrentDepth;
+        object? read = ReadObject(ref json, declared, new ValueHead(start, 0, exact), existing);
+        while (json.CurrentDepth > depth) json.Read();
+        return Track(read ?? codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, existing: existing));
+    }
+
+    /// <summary>Reads a value that was skipped.</summary>
+    public object? ReadAt(int offset, Codec declared, object? existing = null, JsonConverter? converter = null)
+    {
+        (int outer, _origin) = (_origin, offset);
+        try
+        {
+            Utf8JsonReader json = Open(stored.Span[offset..]);
+            return converter is null
+                ? Read(ref json, declared, existing)
+                : ReadByJsonNet(ref json, declared, existing, converter);
+        }
+        finally
+        {
+            _origin = outer;
+        }
+    }
+
+    public object? ReadByJsonNet(
+        ref Utf8JsonReader json, Codec declared, object? existing, JsonConverter? converter = null)
+    {
+        int start = OffsetOf(ref json);
+        json.Skip();
+        return codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, converter, existing);
+    }
+
+    /// <summary>Reads an item of a collection.</summary>
+    public T ReadItem<T>(ref Utf8JsonReader json, Codec declared) =>
+        declared is LeafCodec<T> leaf && leaf.TryRead(ref json, out T plain) ? plain
+        : Read(ref json, declared) is { } item ? (T)item
+        : default(T) is null ? default!
+        : throw new JsonSerializationException($"A stored item is null, which no {typeof(T)} can be.");
+
+    public int OffsetOf(ref Utf8JsonReader json) => _origin + (int)json.TokenStartIndex;
+
+    /// <summary>Lets later references find an object.</summary>
+    public void Add(ValueHead head, object value)
+    {
+        if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && _origin == 0 && !value.GetType().IsValueType
+            && value is not System.Collections.IEnumerable)
+            throw new JsonSerializationException($"Two stored objects have the $id {head.Id}.");
+    }
+
+    public void AddCollection(ValueHead head, object collection)
+    {
+        Add(head, collection);
+        _collections.Add(collection);
+        if (_exact is not null) (_lists ??= [])[head.Start] = collection;
+    }
+
+    /// <summary>Null if the entry cannot be used, for example because its class is gone. The JSON then
+    /// counts.</summary>
+    public object? ValueOf(ExactValue exact, Codec declared)
+    {
+        if (exact.Kind == ExactKind.Same) return _lists?.GetValueOrDefault(exact.SameAs);
+        try
+        {
+            return codecs.Binary.Read(exact.Data);
+        }
+        catch (InvalidDataException failure)
+        {
+            codecs.Log.Loses($"{declared.Type}", failure.Message.TrimEnd('.'));
+            return null;
+        }
+    }
+
+    public bool HasRead(object collection) => _collections.Contains(collection);
+
+    public void AddUnknown(UnknownName name) => (_unknown ??= []).Add(name);
+
+    /// <summary>Finds the value of a stored object's member.</summary>
+    /// <returns>Its offset; zero if <c>$defaults</c> names it; null if the object lacks it.</returns>
+    public int? FindMember(ValueHead head, string name)
+    {
+        Utf8JsonReader json = Open(stored.Span[head.Start..]);
+        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+        {
+            if (json.ValueTextEquals(name) && json.Read()) return head.Start + (int)json.TokenStartIndex;
+            bool isDefaults = json.ValueTextEquals("$defaults"u8);
+            json.Skip();
+            if (isDefaults && TextOf(ref json)?.Split(',').Contains(name) == true) return 0;
+        }
+        return null;
+    }
+
+    /// <summary>Null unless the token is a string or a name.</summary>
+    public static string? TextOf(ref Utf8JsonReader json)
+    {
+        try
+        {
+            return json.TokenType is JsonTokenType.String or JsonTokenType.PropertyName ? json.GetString() : null;
+        }
+        catch (InvalidOperationException failure)
+        {
+            throw new JsonException("A string is not valid Unicode.", failure);
+        }
+    }
+
+    object IReferenceResolver.ResolveReference(object context, string reference) =>
+        Resolve(IdOf(reference), codecs.Of(typeof(object)))!;
+
+    void IReferenceResolver.AddReference(object context, string reference, object value) =>
+        _objects[IdOf(reference)] = value;
+
+    string IReferenceResolver.GetReference(object context, object value) => throw new NotSupportedException();
+
+    bool IReferenceResolver.IsReferenced(object context, object value) => throw new NotSupportedException();
+
+    private static int IdOf(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out int id) && id > 0
+        ? id
+        : throw new JsonException("An $id is not a number.");
+
+    private static int ReadId(ref Utf8JsonReader json)
+    {
+        json.Read();
+        return json.TokenType == JsonTokenType.String && Utf8Parser.TryParse(json.ValueSpan, out int id, out int length)
+            && length == json.ValueSpan.Length && id > 0
+            ? id
+            : throw new JsonException("An $id is not a number.");
+    }
+
+    private static bool IsAt(ref Utf8JsonReader json, ReadOnlySpan<byte> name) =>
+        json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name);
+
+    private ReadOnlySpan<byte> TextFrom(int start, ref Utf8JsonReader json) =>
+        stored.Span[start..(_origin + (int)json.BytesConsumed)];
+
+    private object? Track(object? value)
+    {
+        if (value is System.Collections.ICollection) _collections.Add(value);
+        return value;
+    }
+
+    /// <summary>Takes <c>$id</c> and <c>$type</c> only once, so a dictionary can have such keys.</summary>
+    /// <returns>Null if Json.NET is to read the value. The reader may then be anywhere inside it.</returns>
+    private object? ReadObject(ref Utf8JsonReader json, Codec declared, ValueHead head, object? existing)
+    {
+        json.Read();
+        if (!declared.IsFreeForm && IsAt(ref json, "$ref"u8)) return Resolve(ReadId(ref json), declared);
+        if (!declared.IsFreeForm && IsAt(ref json, "$id"u8))
+        {
+            head = head with { Id = ReadId(ref json) };
+            if (_origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
+            json.Read();
+        }
+        Codec? codec = declared;
+        if (IsAt(ref json, "$type"u8))
+        {
+            json.Read();
+            if (json.TokenType != JsonTokenType.String) return null;
+            if (json.ValueSpan.SequenceEqual("$binary"u8)) return BytesCodec.ReadValue(ref json, codecs.Binary);
+            if (declared.IsFreeForm) return null;
+            if (!declared.Name.Is(json.ValueSpan)) codec = codecs.Find(TextOf(ref json)!, declared);
+            json.Read();
+        }
+        return codec?.Read(this, ref json, head, existing);
+    }
+
+    /// <summary>The object may have been skipped, as a part of a member that is computed or gone.</summary>
+    private object? Resolve(int id, Codec declared) => _objects.TryGetValue(id, out object? known) ? known
+        : stored.Span.IndexOf(Encoding.UTF8.GetBytes($"{{\"$id\":\"{id}\",")) is > 0 and var offset
+            ? ReadAt(offset, declared)
+            : null;
+}
+
+/// <summary>What is known about a stored object or collection before its contents are read.</summary>
+/// <param name="Start">Its offset in the state.</param>
+/// <param name="Id">Its <c>$id</c>, or zero.</param>
+internal readonly record struct ValueHead(int Start, int Id, ExactValue? Exact);
+
+internal readonly record struct UnknownName(ClassMembers Class, string Name);

@@ -1,0 +1,71 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+using Orleans.Configuration;
+using Orleans.Raft.Server;
+using Orleans.Serialization;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>The default format as a silo has it that has just started, and as version 0.3.0 has it.</summary>
+internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJson>
+{
+    private readonly IServiceProvider _silo;
+    private readonly OrleansJsonSerializerOptions _options;
+    private readonly JsonSerializerSettings _oldWrites;
+    private readonly JsonSerializerSettings _oldReads;
+
+    public JsonSilo(IServiceProvider silo, Action<JsonSerializerSettings>? configure = null, string? service = null)
+    {
+        (_silo, Service, Json) = (silo, service ?? $"{Guid.NewGuid():N}", new StateJson(this));
+        var settings = new JsonSerializerSettings(
+            silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings);
+        configure?.Invoke(settings);
+        _options = new() { JsonSerializerSettings = settings };
+        var resolver = (DefaultContractResolver?)settings.ContractResolver ?? new();
+        _oldWrites =
+            new(settings) { ContractResolver = new StateContracts(resolver, settings.Converters, reads: false) };
+        _oldReads = new(settings) { ContractResolver = new StateContracts(resolver, settings.Converters, reads: true) };
+    }
+
+    public string Service { get; }
+
+    public StateJson Json { get; }
+
+    public ConcurrentQueue<string> Warnings { get; } = [];
+
+    public string Write<T>(T state) => Json.Serialize(state).ToString();
+
+    public T Read<T>(string json) => Json.Deserialize<T>(new BinaryData(json))!;
+
+    public T Copy<T>(T state) => Read<T>(Write(state));
+
+    public string WriteOld<T>(T state) =>
+        new BinaryData(JsonConvert.SerializeObject(state, typeof(T), _oldWrites)).ToString();
+
+    public T ReadOld<T>(string json) => JsonConvert.DeserializeObject<T>(json, _oldReads)!;
+
+    public object? GetService(Type serviceType) =>
+        serviceType == typeof(ILogger<StateJson>) ? this
+        : serviceType == typeof(IOptions<OrleansJsonSerializerOptions>) ? Options.Create(_options)
+        : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
+        : _silo.GetService(serviceType);
+
+    public object? GetKeyedService(Type serviceType, object? serviceKey) =>
+        serviceKey is OrleansRaftStateOptions.JsonSerializerKey
+            ? Json
+            : ((IKeyedServiceProvider)_silo).GetKeyedService(serviceType, serviceKey);
+
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+        GetKeyedService(serviceType, serviceKey)!;
+
+    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter) => Warnings.Enqueue(formatter(state, exception));
+}
