@@ -12,7 +12,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
 
     public StateCodecs Codecs => _codecs.Value;
 
-    /// <summary>Call <see cref="NamedStates.SaveNamesAsync"/> before the bytes are stored.</summary>
+    /// <summary>The names of the members must be saved before the bytes are stored.</summary>
     /// <exception cref="ArgumentException">The state could not be read back.</exception>
     public BinaryData Serialize<T>(T? input) =>
         new(Codecs.IsCompiled ? StateWriter.Write(Codecs, input, typeof(T)) : WriteAndCheck(input, typeof(T)));

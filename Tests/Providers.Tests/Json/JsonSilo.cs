@@ -11,7 +11,7 @@ using Orleans.Serialization;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The default format as a silo has it that has just started, and as version 0.3.0 has it.</summary>
-internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJson>
+internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
 {
     private readonly IServiceProvider _silo;
     private readonly OrleansJsonSerializerOptions _options;
@@ -49,7 +49,7 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJson>
     public T ReadOld<T>(string json) => JsonConvert.DeserializeObject<T>(json, _oldReads)!;
 
     public object? GetService(Type serviceType) =>
-        serviceType == typeof(ILogger<StateJson>) ? this
+        serviceType == typeof(ILogger<StateJsonLog>) ? this
         : serviceType == typeof(IOptions<OrleansJsonSerializerOptions>) ? Options.Create(_options)
         : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
         : _silo.GetService(serviceType);

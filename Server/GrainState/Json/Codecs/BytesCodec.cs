@@ -32,7 +32,7 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
 /// <summary>A <see cref="JsonElement"/> is <c>{"$type":NAME,"$value":JSON}</c>.</summary>
 internal sealed class JsonElementCodec(StateCodecs codecs) : Codec(typeof(JsonElement), codecs)
 {
-    private static readonly JsonSerializerOptions Deep = new() { MaxDepth = StateWriter.MaxDepth };
+    private static readonly JsonSerializerOptions Deep = new() { MaxDepth = JsonNet.MaxNesting };
 
     public override bool CanStandFor(Codec declared) => true;
 

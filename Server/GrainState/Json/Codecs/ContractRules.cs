@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -8,9 +7,6 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells the classes that <see cref="ObjectCodec"/> treats as Json.NET does, and brings back whole.</summary>
 internal static class ContractRules
 {
-    public const BindingFlags Declared =
-        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-
     public static bool IsPlain(JsonContainerContract contract) => contract is
     {
         InternalConverter: null, IsReference: null, ItemConverter: null, ItemIsReference: null,
@@ -35,7 +31,7 @@ internal static class ContractRules
         string[] needed = [.. MemberIds.Levels(type).SelectMany(level =>
             level.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
                 ? MemberIds.Of(level).Select(member => member.Name)
-                : level.GetFields(Declared).Select(field => MemberIds.NameOf(field)))];
+                : level.GetFields(MemberIds.Declared).Select(field => MemberIds.NameOf(field)))];
         return needed.Distinct().Count() == needed.Length && needed.All(name =>
             contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
             && (member.Ignored || (member.Readable && (member.Writable || ParameterOf(contract, member) >= 0))));

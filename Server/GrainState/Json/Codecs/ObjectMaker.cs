@@ -16,7 +16,7 @@ internal sealed class ObjectMaker
         (_contract, UsesParameters) = (contract, ContractRules.UsesParameters(contract));
         Type type = contract.CreatedType;
         if (!UsesParameters || type.IsValueType) return;
-        _constructor = MethodInvoker.Create(Array.Find(type.GetConstructors(ContractRules.Declared),
+        _constructor = MethodInvoker.Create(Array.Find(type.GetConstructors(MemberIds.Declared),
             one => one.IsDefined(typeof(JsonConstructorAttribute))) ?? type.GetConstructors()[0]);
     }
 

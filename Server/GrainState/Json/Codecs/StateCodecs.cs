@@ -22,7 +22,7 @@ internal sealed class StateCodecs
         Json = new(services);
         IsCompiled = Json.IsUsual;
         Binary = new(services.GetRequiredService<Serializer>());
-        Log = new(services.GetRequiredService<ILogger<StateJson>>());
+        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
         Names = new(services, Log);
     }
 

@@ -8,9 +8,6 @@ namespace Orleans.Raft.Server;
 /// <summary>Writes one state. It numbers the objects as Json.NET does, and collects what the JSON loses.</summary>
 internal sealed class StateWriter : IReferenceResolver
 {
-    /// <summary>How deep objects and collections may be nested. Reading them must fit on any thread's stack.</summary>
-    public const int MaxDepth = 1000;
-
     private const int MostKeptBytes = 256 << 10;
 
     [ThreadStatic] private static StateWriter? s_idle;
@@ -81,7 +78,7 @@ internal sealed class StateWriter : IReferenceResolver
             Output.Add("null"u8);
             return;
         }
-        if (++_depth > MaxDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        if (++_depth > JsonNet.MaxNesting || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw Refuse(value, $"It is nested more than {_depth - 1} levels deep.");
         Codec codec = value.GetType() == declared.Type || declared.IsNullable ? declared : Codecs.Of(value.GetType());
         if (declared is ConvertedCodec) declared.Write(this, value, declared);

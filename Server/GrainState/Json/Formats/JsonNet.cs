@@ -13,7 +13,10 @@ namespace Orleans.Raft.Server;
 /// codec.</summary>
 internal sealed class JsonNet
 {
-    /// <summary>Twice <see cref="StateWriter.MaxDepth"/> and more, because a list takes two levels of JSON.</summary>
+    /// <summary>How deep objects and collections may be nested. Reading them must fit on any thread's stack.</summary>
+    public const int MaxNesting = 1000;
+
+    /// <summary>Twice <see cref="MaxNesting"/> and more, because a list takes two levels of JSON.</summary>
     public const int MaxDepth = 4096;
 
     private readonly JsonSerializerSettings _writes;
@@ -106,7 +109,7 @@ internal sealed class JsonNet
     {
         var settings = new JsonSerializerSettings(
             services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
-        if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = StateWriter.MaxDepth;
+        if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = MaxNesting;
         if (settings.SerializationBinder is { } binder)
         {
             settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(),

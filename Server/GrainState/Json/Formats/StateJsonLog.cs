@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Raft.Server;
 
 /// <summary>Warns of each loss once.</summary>
-internal sealed partial class StateJsonLog(ILogger<StateJson> logger)
+internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
 {
     private readonly ConcurrentDictionary<(object, string), bool> _logged = new();
 
