@@ -17,23 +17,21 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     public BinaryData Serialize<T>(T? input) =>
         new(Codecs.IsCompiled ? StateWriter.Write(Codecs, input, typeof(T)) : WriteAndCheck(input, typeof(T)));
 
-    /// <remarks>Blocks for one read of the store when this silo first meets a name that the class lacks. Grains use
+    /// <remarks>Blocks for one read of the store when this silo first meets a name that it lacks. Grains use
     /// <see cref="DeserializeAsync"/>.</remarks>
-    public T? Deserialize<T>(BinaryData input)
-    {
-        T? state;
-        while (!TryRead(input.ToMemory(), out state, out UnknownName[] unknown))
-        {
-            services.GetRequiredService<ProviderRuntime>().Start(() => LookUpAsync(unknown, CancellationToken.None))
-                .GetAwaiter().GetResult();
-        }
-        return state;
-    }
+    public T? Deserialize<T>(BinaryData input) => TryRead(input.ToMemory(), mayLackClass: true, out T? state, out _)
+        ? state
+        : services.GetRequiredService<ProviderRuntime>()
+            .Start(() => DeserializeAsync<T>(input.ToMemory(), CancellationToken.None).AsTask()).GetAwaiter().GetResult();
 
     public async ValueTask<T?> DeserializeAsync<T>(ReadOnlyMemory<byte> stored, CancellationToken token)
     {
         T? state;
-        while (!TryRead(stored, out state, out UnknownName[] unknown)) await LookUpAsync(unknown, token);
+        for (bool mayLackClass = true; !TryRead(stored, mayLackClass, out state, out UnknownName[] unknown);)
+        {
+            await (unknown is [] ? Codecs.LearnRenamesAsync(token) : LookUpAsync(unknown, token));
+            mayLackClass &= unknown is not [];
+        }
         return state;
     }
 
@@ -47,8 +45,9 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         }
     }
 
-    /// <returns>False if the state has names that must be looked up first.</returns>
-    private bool TryRead<T>(ReadOnlyMemory<byte> stored, out T? state, out UnknownName[] unknown)
+    /// <param name="mayLackClass">If false, a missing class is an error.</param>
+    /// <returns>False if the names of members, or else of classes, must be looked up first.</returns>
+    private bool TryRead<T>(ReadOnlyMemory<byte> stored, bool mayLackClass, out T? state, out UnknownName[] unknown)
     {
         var reader = new StateReader(Codecs, stored);
         state = default;
@@ -59,6 +58,11 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         catch (Exception) when (reader.Unknown.Length > 0)
         {
             // A constructor may have missed the value of a renamed member. Any other failure comes again.
+        }
+        catch (Exception failure) when (mayLackClass && failure.GetBaseException() is MissingClassException)
+        {
+            unknown = [];
+            return false;
         }
         unknown = reader.Unknown;
         return unknown.Length == 0;

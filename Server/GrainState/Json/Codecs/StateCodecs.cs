@@ -54,6 +54,14 @@ internal sealed class StateCodecs
         return codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
     }
 
+    /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.
+    /// </summary>
+    public async Task LearnRenamesAsync(CancellationToken token)
+    {
+        await foreach ((string name, string alias) in Names.ListRenamesAsync(token))
+            if ((Json.Aliases.GetValueOrDefault(alias) ?? Resolve(alias)) is { } type) Json.Aliases.TryAdd(name, type);
+    }
+
     private Type? Resolve(string name)
     {
         try

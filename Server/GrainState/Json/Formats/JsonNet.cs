@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,9 +25,13 @@ internal sealed class JsonNet
 
     public JsonNet(IServiceProvider services)
     {
+        Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
         (_writes, _reads) = (Copy(services, reads: false), Copy(services, reads: true));
         Settings = JsonSerializer.CreateDefault(_reads);
     }
+
+    /// <summary>The classes for the stored names that this build does not have.</summary>
+    public ConcurrentDictionary<string, Type> Aliases { get; }
 
     /// <summary>The settings for reading, with <see cref="JsonConvert.DefaultSettings"/> applied.</summary>
     public JsonSerializer Settings { get; }
@@ -105,15 +110,14 @@ internal sealed class JsonNet
     }
 
     /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
-    private static JsonSerializerSettings Copy(IServiceProvider services, bool reads)
+    private JsonSerializerSettings Copy(IServiceProvider services, bool reads)
     {
         var settings = new JsonSerializerSettings(
             services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
         if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = MaxNesting;
         if (settings.SerializationBinder is { } binder)
         {
-            settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(),
-                services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
+            settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(), Aliases);
         }
         IContractResolver own = settings.ContractResolver ?? new DefaultContractResolver();
         // An application that has written its own resolver decides itself which members are stored, and how.

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Finds a class that has moved by its <c>[Alias]</c>, and tells a class that no longer exists from one that
 /// Orleans does not allow.</summary>
+/// <param name="aliases">Also has the names that a later build has given to this build's classes.</param>
 internal sealed partial class MissingClassBinder(
     ISerializationBinder inner, TypeResolver types, IReadOnlyDictionary<string, Type> aliases) : ISerializationBinder
 {

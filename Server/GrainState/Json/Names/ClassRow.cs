@@ -6,6 +6,10 @@ namespace Orleans.Raft.Server;
 /// <param name="Class">The class's alias, or else its full name. It is in the row's key.</param>
 internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
 {
+    /// <summary>Under this id stand the full names of a class with an alias, for the builds from before its rename.
+    /// </summary>
+    public const int OwnName = int.MinValue;
+
     /// <summary>What the class may have been called before it got its alias. Not stored.</summary>
     public string[] OtherClasses { get; init; } = [];
 

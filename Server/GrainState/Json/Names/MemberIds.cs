@@ -60,7 +60,8 @@ internal static class MemberIds
         string[] aliases = [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
         return new ClassRow(aliases.FirstOrDefault(name), [.. Of(level).SelectMany(member => contract.Properties
             .Where(property => !property.Ignored && property.UnderlyingName == member.Name).Take(1)
-            .Select(property => (member.Id, property.PropertyName!)))])
+            .Select(property => (member.Id, property.PropertyName!))),
+            .. aliases.Take(1).Where(alias => alias != name).Select(_ => (ClassRow.OwnName, name))])
         {
             OtherClasses = aliases is [] ? [] : [name, .. aliases.Skip(1)],
         };

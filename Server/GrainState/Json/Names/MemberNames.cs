@@ -46,6 +46,18 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
         return all;
     }
 
+    /// <summary>Lists the full names that classes with an alias have had, each with that alias.</summary>
+    public IAsyncEnumerable<(string Name, string Alias)> ListRenamesAsync(CancellationToken token)
+    {
+        byte[] root = KeyOf("");
+        return from row in Store.ScanAsync(KeyRange.Prefix(root), default, token)
+               let alias = ProviderKeys.TextOf(ProviderKeys.Describe(row.Key[root.Length..]))
+               where alias is not null
+               from member in ClassRow.Decode(alias, row.Key, row.Value).Names
+               where member.Id == ClassRow.OwnName
+               select (member.Name, alias);
+    }
+
     private async Task SaveNewAsync(CancellationToken token)
     {
         while (_unsaved is [ClassRow row, ..])
