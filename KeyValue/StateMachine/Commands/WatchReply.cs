@@ -21,13 +21,17 @@ internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Chang
     private const byte Known = 1;
     private const byte Forgotten = 2;
     private const byte Elsewhere = 3;
+    private const byte KnownInPart = 4;
     private const byte Put = 1;
     private const byte Delete = 0;
+
+    /// <summary>Whether the group has later changes. Only a request that catches up is told.</summary>
+    public bool HasMore { get; init; }
 
     public byte[] Encode()
     {
         var buffer = new ByteBuffer();
-        buffer.Byte(Group is not null ? Elsewhere : UpTo is null ? Forgotten : Known);
+        buffer.Byte(Group is not null ? Elsewhere : UpTo is null ? Forgotten : HasMore ? KnownInPart : Known);
         if (Group is not null) buffer.Block(Group.Encode());
         if (Group is not null || UpTo is not { } version) return buffer.ToArray();
         buffer.Varint((ulong)version);
@@ -52,7 +56,9 @@ internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Chang
         if (kind == Forgotten) return new WatchReply(null, []);
         if (kind == Elsewhere && reader.TryBlock(out ReadOnlySpan<byte> group))
             return new WatchReply(null, [], GroupDescriptor.Decode(group));
-        if (kind != Known || !reader.TryPositive(out long upTo) || !reader.TryPositive(out long count)) throw Malformed();
+        if (kind is not (Known or KnownInPart) || !reader.TryPositive(out long upTo)
+            || !reader.TryPositive(out long count))
+            throw Malformed();
         var changes = new List<WatchedChange>();
         for (; count > 0; count--)
         {
@@ -64,7 +70,7 @@ internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Chang
             ReadOnlyMemory<byte>? copy = NullArrays.Optional(what == Put ? value.ToArray() : null);
             changes.Add(new WatchedChange(key.ToArray(), copy, version, rowVersion));
         }
-        return reader.IsAtEnd ? new WatchReply(upTo, changes) : throw Malformed();
+        return reader.IsAtEnd ? new WatchReply(upTo, changes) { HasMore = kind == KnownInPart } : throw Malformed();
     }
 
     private static InvalidDataException Malformed() => new("The answer to a watch is malformed.");

@@ -6,10 +6,20 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="After">The version up to which the watcher has all changes; null to start from now.</param>
 internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
 {
+    private const byte Start = 0;
+    private const byte Follow = 1;
+    private const byte CatchUp = 2;
+
+    /// <summary>
+    /// Whether the group answers after a ReadIndex round, without waiting for a change. The answer then ends with the
+    /// writes of prepared transactions, which have the version 0. Version 0.3.0 does not know this.
+    /// </summary>
+    public bool CatchesUp { get; init; }
+
     public byte[] Encode()
     {
         var buffer = new ByteBuffer();
-        buffer.Byte(After is null ? (byte)0 : (byte)1);
+        buffer.Byte(After is null ? Start : CatchesUp ? CatchUp : Follow);
         buffer.Varint((ulong)(After ?? 0));
         foreach (KeyRange range in Ranges.Parts)
         {
@@ -23,7 +33,7 @@ internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
     {
         request = null;
         var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte isAfter) || isAfter > 1 || !reader.TryPositive(out long after)) return false;
+        if (!reader.TryByte(out byte kind) || kind > CatchUp || !reader.TryPositive(out long after)) return false;
         var ranges = new List<KeyRange>();
         do
         {
@@ -33,7 +43,8 @@ internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
             ranges.Add(new KeyRange(start.ToArray(), end.ToArray()));
         }
         while (!reader.IsAtEnd);
-        request = new WatchRequest(new WatchedRanges(ranges), isAfter == 0 ? null : after);
+        request =
+            new WatchRequest(new WatchedRanges(ranges), kind == Start ? null : after) { CatchesUp = kind == CatchUp };
         return true;
     }
 }

@@ -121,21 +121,27 @@ internal sealed class ChangeKeeper
         if (!IsKept()) _replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
         // A new watch waits for a ReadIndex round. Otherwise a deposed leader could start it at an outdated version.
         // A watcher that is ahead waits too: the round shows whether this leader is behind, or the version is foreign.
-        else if (watch.After is null || watch.After > _replica.State.LastVersion) _replica.ReadLater(request);
+        else if (watch.After is null || watch.After > _replica.State.LastVersion || watch.CatchesUp)
+            _replica.ReadLater(request);
         else if (AnswerOf(watch) is { } reply) Answer(request, reply);
         else _waiting.Add(new Waiting(request, UpToDate(watch), _replica.Now));
     }
 
     /// <summary>
-    /// Answers a new watch with the version at which it starts, or a watcher that was ahead of this replica. Called after
-    /// the ReadIndex round.
+    /// Answers a new watch with the version at which it starts, a watcher that was ahead of this replica, or a request
+    /// that catches up. Called after the ReadIndex round.
     /// </summary>
     public void Begin(RequestInput request)
     {
         WatchRequest.TryDecode(request.Request.Batch.Span, out WatchRequest? watch);
         long last = _replica.State.LastVersion, after = watch!.After ?? last;
         // A version that the group has never reached stems from another cluster.
-        Answer(request, AnswerOf(watch with { After = after }) ?? new WatchReply(after > last ? null : last, []));
+        WatchReply reply = AnswerOf(watch with { After = after }) ?? new WatchReply(after > last ? null : last, []);
+        if (!watch.CatchesUp || reply.UpTo is null) Answer(request, reply);
+        // The target of the merge may already have taken newer writes.
+        else if (_replica.State.IsFrozen) _replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
+        else if (reply.UpTo < last) Answer(request, reply with { HasMore = true });
+        else Answer(request, reply with { Changes = [.. reply.Changes, .. PreparedIn(watch.Ranges)] });
     }
 
     /// <summary>At the end of a turn: answers the requests whose keys have changed.</summary>
@@ -206,6 +212,12 @@ internal sealed class ChangeKeeper
             [.. found.Select(change =>
                 new WatchedChange(change.Key, change.Value, (long)change.Version, (long)change.RowVersion))]);
     }
+
+    /// <summary>The writes that are not applied yet, although their transactions may have committed.</summary>
+    private IEnumerable<WatchedChange> PreparedIn(WatchedRanges ranges) =>
+        _replica.State.Transactions.Snapshot().All.OfType<PreparedPart>().SelectMany(part => part.Content.Writes)
+            .Where(write => write.Family == ColumnFamily.Default && ranges.Contains(write.Key.Span))
+            .Select(write => new WatchedChange(write.Key, write.Value, Version: 0, RowVersion: 0));
 
     private void Answer(RequestInput request, WatchReply reply) => _replica.Answer(request,
         new GroupReply(GroupReplyStatus.Answered, reply.Encode(), _replica.Host.Name));
