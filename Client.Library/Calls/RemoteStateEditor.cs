@@ -1,5 +1,6 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
@@ -22,14 +23,36 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
             : null;
 
     public async Task<IndexHits?> QueryAsync(
-        string service, IndexShape index, IndexSearch search, CancellationToken token)
+        string service, IndexShape index, IndexSearch search, CancellationToken token) =>
+        await _calls.Grain.Find(service, index.Class, QueryOf(index, search), token) is var (states, next)
+            ? new IndexHits(states, next)
+            : null;
+
+    public IAsyncEnumerable<byte[]> QueryAllAsync(
+        string service, IndexShape index, IndexSearch search, CancellationToken token) =>
+        QueryMessages.RunAsync(
+            QueryOf(index, search), (step, ending) => FindStepAsync(service, index, step, ending), token)
+            .Select(state => state.State);
+
+    private static IndexQuery QueryOf(IndexShape index, IndexSearch search)
     {
         IndexQuery query = search.Value is { } value
             ? IndexQuery.Of(index.Name, value, search.After)
             : IndexQuery.Between(index.Name, search.First, search.Before, search.After);
-        return await _calls.Grain.Find(service, index.Class, query with { Limit = search.Limit }, token)
-            is var (states, next)
-            ? new IndexHits(states, next)
-            : null;
+        return query with { Limit = search.Limit };
+    }
+
+    private async Task<StatePage<byte[]>> FindStepAsync(
+        string service, IndexShape index, IndexQuery step, CancellationToken token)
+    {
+        try
+        {
+            return await _calls.Grain.FindStep(service, index.Class, step, token)
+                ?? throw new AdministrationRefusedException("This needs a running silo that has the index.");
+        }
+        catch (KvGrainException old) when (old.Code == "UpgradeNeeded")
+        {
+            throw new UpgradeNeededException("This query needs all silos to run version 0.4.0 or later.");
+        }
     }
 }

@@ -13,6 +13,12 @@ internal interface IStateEditor
 
     /// <summary>Finds the next page of states by an index.</summary>
     Task<IndexHits?> QueryAsync(string service, IndexShape index, IndexSearch search, CancellationToken token);
+
+    /// <summary>Runs a whole query, and returns the keys of the states' rows.</summary>
+    /// <exception cref="KeyValue.AdministrationRefusedException">No silo has the index, or a value does not fit it.
+    /// </exception>
+    IAsyncEnumerable<byte[]> QueryAllAsync(
+        string service, IndexShape index, IndexSearch search, CancellationToken token);
 }
 
 /// <param name="Rows">How many states or entries were compared.</param>

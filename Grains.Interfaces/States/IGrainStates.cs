@@ -10,6 +10,7 @@ public interface IGrainStates
     /// <typeparam name="TState">The state's class.</typeparam>
     /// <param name="after">The <see cref="StoredState{TState}.Place"/> to go on after; null for the start.</param>
     /// <param name="provider">The name of the grain storage.</param>
+    /// <exception cref="InvalidOperationException">The grain has no such state in this storage.</exception>
     IAsyncEnumerable<StoredState<TState>> ListAsync<TGrain, TState>(string stateName, string? after = null,
         string provider = "Default", CancellationToken cancellationToken = default) where TGrain : IAddressable;
 
@@ -24,7 +25,12 @@ public interface IGrainStates
 }
 
 /// <summary>Finds states by their values. A query sees every write that has returned before it.</summary>
-/// <remarks>Until the index is built, a query throws <c>UnavailableException</c>.</remarks>
+/// <remarks>
+/// A state with one value that matches throughout a query comes exactly once, unless the query resumes after a place or
+/// the cluster keeps the formats of 0.3.0. If its value changes meanwhile, it may come last. A query that cannot keep
+/// this promise throws <c>UnavailableException</c>, as all queries do until the index is built. A value of another type
+/// than the index holds causes an <see cref="ArgumentException"/>.
+/// </remarks>
 public interface IStateIndex<TState>
 {
     /// <summary>Finds a state with exactly this value; null if there is none.</summary>

@@ -44,15 +44,30 @@ internal interface IStatesGrain : IGrainWithStringKey
     [Alias("Find")]
     Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
+
+    /// <summary>Like <see cref="Find"/>, but for any step of a query. Each state is replaced by its row's key.</summary>
+    [Alias("FindStep"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<StatePage<byte[]>?> FindStep(
+        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
 }
 
 /// <param name="Next">Null after the last page.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StatePage`1")]
 internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [property: Id(1)] string? Next)
 {
-    /// <summary>The keys of the states' rows. They stay on the silo.</summary>
-    [field: NonSerialized]
-    public byte[][] RowKeys { get; init; } = [];
+    /// <summary>
+    /// What a query's caller needs to know of each state. Null from a listing, and from version 0.3.0.
+    /// </summary>
+    [Id(2)]
+    public (byte[] RowKey, bool MayRepeat)[]? Hits { get; init; }
+
+    /// <summary>For the next search for missed states; null if none is needed.</summary>
+    [Id(3)]
+    public byte[]? Cursor { get; init; }
+
+    /// <summary>The keys of states that are still to be read. Null unless the query had a cursor or rows.</summary>
+    [Id(4)]
+    public byte[][]? Rows { get; init; }
 }
 
 /// <summary>Asks for the encoded values from <paramref name="First"/> to before <paramref name="Before"/>.</summary>
@@ -64,6 +79,21 @@ internal sealed record IndexQuery([property: Id(0)] string Index, [property: Id(
     /// <summary>The most states in a page; null for the silo's own limit.</summary>
     [Id(5)]
     public int? Limit { get; init; }
+
+    /// <summary>
+    /// Whether the caller can search for the states that the pages miss. Version 0.3.0 ignores this, and returns no
+    /// cursor.
+    /// </summary>
+    [Id(6)]
+    public bool IsExact { get; init; }
+
+    /// <summary>Asks for missed states instead of a page.</summary>
+    [Id(7)]
+    public byte[]? Cursor { get; init; }
+
+    /// <summary>Asks for these states instead of a page.</summary>
+    [Id(8)]
+    public byte[][]? Rows { get; init; }
 
     /// <summary>Asks for a value, and for all tuples that begin with it.</summary>
     public static IndexQuery Of(string index, object value, string? after)

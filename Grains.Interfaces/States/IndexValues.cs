@@ -4,6 +4,12 @@ using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
+/// <summary>Values of one kind can be equal, and sort among each other.</summary>
+internal enum ValueKind
+{
+    Null, Boolean, Number, Text, Date, Time, Guid,
+}
+
 /// <summary>
 /// Turns the values of an index into bytes that sort as the values do. A tuple is its items one after the other, and
 /// each item begins with a tag and shows its own end.
@@ -15,6 +21,15 @@ internal static class IndexValues
     public const byte AfterAll = 0xff;
 
     public const int MostValues = 256;
+
+    /// <summary>The tags of the values that can be compared with each other, from the first to before the end.</summary>
+    private static readonly (ValueKind Kind, Tag First, Tag End)[] s_kinds =
+    [
+        (ValueKind.Null, Tag.Null, Tag.False), (ValueKind.Boolean, Tag.False, Tag.NaN),
+        (ValueKind.Number, Tag.NaN, Tag.Text), (ValueKind.Text, Tag.Text, Tag.Moment),
+        (ValueKind.Date, Tag.Moment, Tag.Duration), (ValueKind.Time, Tag.Duration, Tag.Guid),
+        (ValueKind.Guid, Tag.Guid, Tag.Guid + 1),
+    ];
 
     private enum Tag : byte
     {
@@ -40,6 +55,50 @@ internal static class IndexValues
         Add(bytes, value);
         return [.. bytes];
     }
+
+    /// <summary>Lists the values in what an index's function returns, each as its items.</summary>
+    public static IEnumerable<object?[]> ItemsOfAll(object? values) => values switch
+    {
+        null => [],
+        IEnumerable several and not (string or byte[]) => several.OfType<object>().Select(ItemsOf),
+        _ => [ItemsOf(values)],
+    };
+
+    /// <summary>The kind of the item that some bytes begin with; null if they begin with none.</summary>
+    public static ValueKind? KindOf(ReadOnlySpan<byte> bytes)
+    {
+        foreach ((ValueKind kind, Tag first, Tag end) in s_kinds)
+            if (bytes is [var tag, ..] && tag >= (byte)first && tag < (byte)end) return kind;
+        return null;
+    }
+
+    public static (byte First, byte End) TagsOf(ValueKind kind) =>
+        Array.Find(s_kinds, one => one.Kind == kind) is var tags ? ((byte)tags.First, (byte)tags.End) : default;
+
+    /// <summary>The length of the item that some bytes begin with. It is at most that of the bytes.</summary>
+    public static int LengthOf(ReadOnlySpan<byte> bytes)
+    {
+        int length = (Tag)bytes[0] switch
+        {
+            Tag.Negative or Tag.Positive or Tag.Text => 0,
+            Tag.Moment or Tag.Duration => 1 + sizeof(long),
+            Tag.Guid => 17,
+            _ => 1,
+        };
+        if (length > 0) return Math.Min(length, bytes.Length);
+        bool isText = (Tag)bytes[0] == Tag.Text;
+        int end = isText ? 1 : 3, last = (Tag)bytes[0] == Tag.Negative ? 0xff : 0;
+        while (end < bytes.Length && bytes[end] != last) end += isText && bytes[end] == 0x80 ? 3 : 1;
+        return Math.Min(end + 1, bytes.Length);
+    }
+
+    /// <summary>Decodes one item of text; null if it is not ASCII.</summary>
+    public static string? AsciiOf(byte[] item) =>
+        item.Contains((byte)0x80) ? null : string.Concat(item.Skip(1).SkipLast(1).Select(code => (char)(code - 1)));
+
+    private static object?[] ItemsOf(object? value) => value is ITuple { Length: > 0 } tuple
+        ? [.. Enumerable.Range(0, tuple.Length).SelectMany(i => ItemsOf(tuple[i]))]
+        : [value];
 
     private static void Add(List<byte> bytes, object? value)
     {

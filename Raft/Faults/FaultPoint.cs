@@ -638,4 +638,10 @@ internal enum FaultPoint
     /// The sweep removes chunks whose marker has gone meanwhile. Breaks: a state's chunks live as long as it does.
     /// </summary>
     SweepIgnoresMarker,
+
+    /// <summary>
+    /// A query ends with its last page, and does not look for states that have moved behind it. Breaks: a state that
+    /// matches throughout a query comes exactly once.
+    /// </summary>
+    QuerySkipsMovedStates,
 }

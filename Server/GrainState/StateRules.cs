@@ -31,8 +31,7 @@ internal abstract class StateRules
 
     public abstract Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token);
 
-    public abstract Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
-        StateQueries queries, IndexQuery query, CancellationToken token);
+    public abstract Task<StatePage<byte[]>?> FindAsync(StateQueries queries, IndexQuery query, CancellationToken token);
 
     protected abstract TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
 
@@ -63,11 +62,9 @@ internal sealed class StateRules<T> : StateRules
     public override Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token) =>
         move.MirrorAsync<T>(state, token);
 
-    public override async Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
+    public override Task<StatePage<byte[]>?> FindAsync(
         StateQueries queries, IndexQuery query, CancellationToken token) =>
-        await queries.QueryAsync<T>(query, token) is { } page
-            ? ([.. page.RowKeys.Zip(page.States, (key, state) => (key, state.Place))], page.Next)
-            : null;
+        queries.FindKeysAsync<T>(query, token);
 
     protected override TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
         TimeToLiveOf(options.Deserialize<T>(stored));

@@ -32,7 +32,7 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
-            new GrainStates(
+            new Client.GrainStates(
                 services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));

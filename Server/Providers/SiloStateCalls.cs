@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Does on this silo what applications and operators ask about states.</summary>
 internal sealed class SiloStateCalls(SiloStates states, IServiceProvider services) : IStateCalls
 {
-    private readonly StateQueries _queries = new(states);
+    private readonly StateQueries _queries = new(states, services);
 
     public Task<StatePage<T>?> List<T>(
         GrainType type, string name, string provider, string? after, CancellationToken cancellationToken) =>
@@ -69,7 +69,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             ? await keeper.CheckAsync(after, token)
             : null;
 
-    public async Task<((byte[] RowKey, string Place)[] States, string? Next)?> FindAsync(
+    public async Task<StatePage<byte[]>?> FindAsync(
         string service, string stateClass, IndexQuery query, CancellationToken token)
     {
         if (service != states.Rows.Service || await states.FindRulesAsync(stateClass, token) is not { } rules) return null;

@@ -48,9 +48,17 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
             other => other.Check(service, index, after, cancellationToken));
 
     public Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
+        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken) =>
+        AskAsync<((byte[], string)[], string?)?>(
+            async calls => await calls.FindAsync(service, stateClass, query, cancellationToken) is { } page
+                ? (Array.ConvertAll(page.States, state => (state.State, state.Place)), page.Next)
+                : null,
+            other => other.Find(service, stateClass, query, cancellationToken));
+
+    public Task<StatePage<byte[]>?> FindStep(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken) => AskAsync(
         calls => calls.FindAsync(service, stateClass, query, cancellationToken),
-        other => other.Find(service, stateClass, query, cancellationToken));
+        other => other.FindStep(service, stateClass, query, cancellationToken));
 
     private async Task<T?> AskAsync<T>(Func<SiloStateCalls, Task<T?>> here, Func<IStatesGrain, Task<T?>> elsewhere)
     {

@@ -139,6 +139,10 @@ public sealed class ApplicationTests(Application application) : IClassFixture<Ap
         Assert.Equal("<b>/\u00e9 other",
             await KeysAsync("/raft/v1/query?index=joined&from=[3,{%22date%22:%222020-01-01%22}]"));
         Assert.Equal("", await KeysAsync("/raft/v1/query?index=joined&before=3"));
+        Assert.Equal("<b>/\u00e9 other",
+            await KeysAsync(
+                "/raft/v1/query?index=joined&from=[3,%222020-01-01T00:00:00Z%22]&before=[3,%222990-01-01%22]"));
+        Assert.Contains("DateTime", (await Api.SendAsync("GET /raft/v1/query?index=joined&from=[3,%22soon%22]")).Text);
 
         string version = $"If-Match: {(await Api.SendAsync($"GET {State}")).ETag}";
         Assert.Equal("409 Refused not-written", (await Api.SendAsync($"PUT {State}", """{"Email":"b@example.org"}""")).Result);

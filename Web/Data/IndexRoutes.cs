@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Orleans.Raft.Extensions;
 
@@ -8,7 +7,7 @@ namespace Orleans.Raft.Web;
 internal sealed class IndexRoutes(Backend backend)
 {
     private const string Values = "JSON: a string, number or boolean, an array for a tuple, or an object with one "
-        + "member `date`, `time` or `guid`.";
+        + "member `date`, `time` or `guid`. A string also stands for a date, a time, a GUID or an enum's name.";
 
     public Route[] All =>
     [
@@ -20,32 +19,12 @@ internal sealed class IndexRoutes(Backend backend)
             Parameter.Limit, Parameter.After),
     ];
 
-    /// <summary>Turns JSON into the .NET value that an index would hold for it.</summary>
-    public static object? ValueOf(JsonElement json) => json.ValueKind switch
-    {
-        JsonValueKind.Null => null,
-        JsonValueKind.True or JsonValueKind.False => json.GetBoolean(),
-        JsonValueKind.String => json.GetString(),
-        JsonValueKind.Number when json.GetRawText().AsSpan().ContainsAny('e', 'E') => json.GetDouble(),
-        JsonValueKind.Number => json.TryGetDecimal(out decimal exact) ? exact : (object)json.GetDouble(),
-        JsonValueKind.Array when json.GetArrayLength() > 0 => new Items([.. json.EnumerateArray().Select(ValueOf)]),
-        JsonValueKind.Object when json.EnumerateObject().ToArray() is [var only] => only.Name switch
-        {
-            "date" => only.Value.GetDateTime() is { Kind: not DateTimeKind.Local } plain
-                ? plain
-                : only.Value.GetDateTimeOffset().UtcDateTime,
-            "time" => only.Value.Deserialize<TimeSpan>(),
-            "guid" => only.Value.GetGuid(),
-            _ => throw new FormatException(),
-        },
-        _ => throw new FormatException(),
-    };
-
     public static object? Parse(string name, byte[]? json)
     {
         try
         {
-            return json is null ? null : ValueOf(JsonElement.Parse(json, new() { MaxDepth = Limits.JsonDepth }))
+            if (json is null) return null;
+            return JsonIndexValue.ValueOf(JsonElement.Parse(json, new() { MaxDepth = Limits.JsonDepth }))
                 ?? throw new FormatException();
         }
         catch (Exception failure) when (failure is JsonException or FormatException or InvalidOperationException)
@@ -87,11 +66,4 @@ internal sealed class IndexRoutes(Backend backend)
 
     private sealed record IndexRow(
         string Name, string Class, string Service, bool Unique, string Stage, long Visited, string[] Problems);
-
-    private sealed class Items(object?[] items) : ITuple
-    {
-        public int Length => items.Length;
-
-        public object? this[int index] => items[index];
-    }
 }

@@ -30,6 +30,8 @@ internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
     /// <summary>A longer value is cut, and told from others by its hash.</summary>
     public const int MostKeyedBytes = 512;
 
+    public const int DigestBytes = 16;
+
     public IndexStage Stage { get; init; }
 
     /// <summary>The key of the last state that the build has visited.</summary>
@@ -61,7 +63,7 @@ internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
     public byte[] EntryOf(byte[] value, StateAddress state) =>
         Shape.IsUnique ? KeyOf(value) : [.. KeyOf(value), .. Digest(state.RowKey)];
 
-    private static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..16];
+    public static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..DigestBytes];
 }
 
 /// <summary>

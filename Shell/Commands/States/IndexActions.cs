@@ -64,19 +64,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
     public Task DropAsync() => ChangeAsync((catalog, shape) =>
         catalog.Indexes.Where(index => index.Shape == shape).Aggregate(catalog, (rest, index) => rest.Drop(index)));
 
-    private async Task ChangeAsync(Func<IndexCatalog, IndexShape, IndexCatalog> change)
-    {
-        foreach ((string service, StoredIndex found) in await FindAsync())
-        {
-            var row = new IndexCatalogRow(context.Store, service);
-            await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
-            await row.KeepUpAsync(token);
-        }
-        context.Output.Ok();
-    }
-
     /// <summary>A name has two indexes if silos disagree on whether it is unique.</summary>
-    private async Task<List<(string Service, StoredIndex Index)>> FindAsync()
+    public async Task<List<(string Service, StoredIndex Index)>> FindAsync()
     {
         string name = arguments[1].ToText("the index");
         string? type = arguments.Count > 2 ? arguments[2].ToText("the class") : null;
@@ -87,6 +76,17 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
             : throw new ShellException("BadArgument", found.Count == 0
                 ? "there is no such index; state indexes lists them"
                 : "several indexes have this name; name the CLASS or --service");
+    }
+
+    private async Task ChangeAsync(Func<IndexCatalog, IndexShape, IndexCatalog> change)
+    {
+        foreach ((string service, StoredIndex found) in await FindAsync())
+        {
+            var row = new IndexCatalogRow(context.Store, service);
+            await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
+            await row.KeepUpAsync(token);
+        }
+        context.Output.Ok();
     }
 
     private ValueTask<List<(string Service, StoredIndex Index)>> ReadAllAsync() =>

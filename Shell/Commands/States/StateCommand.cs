@@ -6,7 +6,7 @@ internal sealed class StateCommand : ShellCommand
 {
     public override string Name => "state";
 
-    public override string Usage => "state types|list|get|put|del|restore|indexes|check|rebuild|drop ...";
+    public override string Usage => "state types|list|get|put|del|restore|indexes|query|check|rebuild|drop ...";
 
     public override string Summary => "Shows and changes the states of grains, and looks after their indexes.";
 
@@ -18,18 +18,21 @@ internal sealed class StateCommand : ShellCommand
         state del TYPE KEY [STATE] [--if-version N]
         state restore TYPE KEY [STATE] --from FILE|PLACE [--at TIME] [--key-file FILE]
         state indexes
+        state query INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE] [--limit N]
         state check|rebuild|drop INDEX [CLASS]
         TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
+        VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
         """;
 
     public override IReadOnlyList<string> Verbs { get; } =
-        ["types", "list", "get", "put", "del", "restore", "indexes", "check", "rebuild", "drop"];
+        ["types", "list", "get", "put", "del", "restore", "indexes", "query", "check", "rebuild", "drop"];
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false),
-        .. new[] { "service", "provider", "limit", "file", "from", "at" }.Select(name => new OptionSpec(name, true)),
+        .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before" }
+            .Select(name => new OptionSpec(name, true)),
     ];
 
     public override (int Min, int Max) ArgumentCount => (1, 5);
@@ -37,7 +40,7 @@ internal sealed class StateCommand : ShellCommand
     public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) => VerbOf(arguments) switch
     {
         "types" or "indexes" => (1, 1),
-        "list" or "check" or "rebuild" or "drop" => (2, 3),
+        "list" or "query" or "check" or "rebuild" or "drop" => (2, 3),
         "put" when !arguments.Has("file") => (4, 5),
         "get" or "put" or "del" or "restore" => (3, 4),
         _ => ArgumentCount,
@@ -68,6 +71,7 @@ internal sealed class StateCommand : ShellCommand
             "del" => edits.DeleteAsync,
             "restore" => edits.RestoreAsync,
             "indexes" => indexes.ListAsync,
+            "query" => new IndexQueryAction(context, arguments, indexes, cancellationToken).RunAsync,
             "check" => indexes.CheckAsync,
             "rebuild" => indexes.RebuildAsync,
             "drop" => indexes.DropAsync,
@@ -86,6 +90,7 @@ internal sealed class StateCommand : ShellCommand
         "put" => ["service", "provider", "if-version", "file"],
         "del" => ["service", "provider", "if-version"],
         "restore" => ["service", "provider", "if-version", "from", "at", "key-file"],
+        "query" => ["service", "equals", "from", "before", "limit"],
         _ => ["service"],
     };
 

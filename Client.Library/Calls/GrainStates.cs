@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Grains.Interfaces;
 
-namespace Orleans.Raft.Grains.Interfaces;
+namespace Orleans.Raft.Client;
 
 /// <summary>Turns the calls of <see cref="IGrainStates"/> into calls for pages.</summary>
+/// <remarks>Silos compile this file too.</remarks>
 internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGrainStates
 {
     public IAsyncEnumerable<StoredState<TState>> ListAsync<TGrain, TState>(string stateName, string? after = null,
@@ -69,9 +71,9 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             RunAsync(IndexQuery.Between(name, first, before, after), cancellationToken);
 
         private IAsyncEnumerable<StoredState<T>> RunAsync(IndexQuery query, CancellationToken cancellationToken) =>
-            PagesAsync(async (place, token) => await calls.Query<T>(query with { After = place }, token)
+            QueryMessages.RunAsync(query, async (step, token) => await calls.Query<T>(step, token)
                 ?? throw new InvalidOperationException(
                     $"The class {typeof(T)} has no index '{name}'. Add it to the silos with AddStateIndex."),
-                query.After, cancellationToken);
+                cancellationToken);
     }
 }

@@ -1,0 +1,64 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>The caller's side of a query: a state that matches throughout comes exactly once.</summary>
+/// <remarks>
+/// When a state's value changes, its entry can move ahead of the reader or behind it. The caller therefore remembers the
+/// states that it has had, and after the last page asks for those that have moved. Unlike a view of the groups, this
+/// pins no rows, needs no cut, survives a change of leader, and lets the caller take any time between pages.
+/// </remarks>
+internal static class ExactQuery
+{
+    private const int RowsPerStep = 1024;
+
+    /// <param name="after">If it is not null, the query only reads pages, because it cannot know what came
+    /// before.</param>
+    /// <exception cref="UnavailableException">States may have been missed.</exception>
+    public static async IAsyncEnumerable<QueryHit<T>> RunAsync<T>(
+        Func<QueryStep, CancellationToken, Task<QueryPage<T>>> ask,
+        string? after, [EnumeratorCancellation] CancellationToken token)
+    {
+        QueryPage<T> page = await ask(new QueryStep(after) { IsExact = after is null }, token);
+        byte[]? cursor = page.Cursor;
+        HashSet<UInt128>? seen = cursor is null ? null : [];
+        string place = "";
+        while (true)
+        {
+            foreach (QueryHit<T> hit in page.Hits)
+            {
+                place = hit.Place;
+                if (seen?.Add(IdOf(hit.RowKey ?? throw OldSilo())) != false || hit.MayRepeat) yield return hit;
+            }
+            if (page.Next is null) break;
+            page = await ask(new QueryStep(page.Next), token);
+        }
+
+        // The groups keep their changes only briefly, so the search does not wait for the caller.
+        List<byte[]> missed = [];
+        while (cursor is not null)
+        {
+            page = await ask(new QueryStep(place) { Cursor = cursor }, token);
+            missed.AddRange(RowsOf(page).Where(row => seen!.Add(IdOf(row))));
+            cursor = page.Cursor;
+        }
+        foreach (byte[][] some in missed.Chunk(RowsPerStep))
+        {
+            for (byte[][] rows = some; rows.Length > 0;)
+            {
+                page = await ask(new QueryStep(place) { Rows = rows }, token);
+                rows = RowsOf(page);
+                foreach (QueryHit<T> hit in page.Hits) yield return hit;
+            }
+        }
+    }
+
+    private static UInt128 IdOf(byte[] rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(StoredIndex.Digest(rowKey));
+
+    private static byte[][] RowsOf<T>(QueryPage<T> page) => page.Rows ?? throw OldSilo();
+
+    private static UnavailableException OldSilo() =>
+        new("The query may have missed states, because it has reached a silo of an older version. Run it again.");
+}

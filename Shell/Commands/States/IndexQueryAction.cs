@@ -1,0 +1,64 @@
+using System.Text.Json;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>The verb of <see cref="StateCommand"/> that has a silo query an index.</summary>
+internal sealed class IndexQueryAction(
+    ShellContext context, CommandArguments arguments, IndexActions indexes, CancellationToken token)
+{
+    private const int PageStates = 1024;
+
+    public async Task RunAsync()
+    {
+        long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
+        var search = new IndexSearch(
+            ValueOf("equals"), ValueOf("from"), ValueOf("before"), After: null, (int)Math.Min(limit, PageStates));
+        if (search is { Value: not null } and ({ First: not null } or { Before: not null }))
+            throw new ShellException("BadOption", "give --equals, or --from and --before, not both");
+        (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
+        IStateEditor silos = context.States
+            ?? throw new ShellException("Refused", "this needs a running silo that has the index");
+        context.Output.Json?.BeginList("states");
+        await foreach (byte[] row in silos.QueryAllAsync(service, index.Shape, search, token))
+        {
+            await ShowAsync(StateAddress.Parse(row)!);
+            if (++count == limit) break;
+        }
+        context.Output.EndList($"({count} rows)");
+    }
+
+    private async Task ShowAsync(StateAddress state)
+    {
+        byte[]? key = (await new StateBrowser(context.Store).FindIdAsync(state, token)).Key;
+        if (context.Output.Json is { } json)
+        {
+            StateWords.Describe(json.BeginItem().Bytes("key", key ?? ProviderKeys.Encode(state.Key)), state.Kind)
+                .Flag("shortened", key is null).End();
+        }
+        else
+        {
+            context.Output.Line($"key={(key is null ? state.Key : Fields.Of(key))} {StateWords.Describe(state.Kind)}");
+        }
+        await context.Output.FlushIfFullAsync();
+    }
+
+    private object? ValueOf(string option)
+    {
+        if (arguments.Option(option) is not { } word) return null;
+        string text = word.ToText($"--{option}");
+        try
+        {
+            return JsonIndexValue.ValueOf(JsonElement.Parse(text)) ?? throw new FormatException();
+        }
+        catch (JsonException) when (text is not ['[' or '{' or '"', ..])
+        {
+            return text;
+        }
+        catch (Exception failure) when (failure is JsonException or FormatException or InvalidOperationException)
+        {
+            throw new ShellException(
+                "BadArgument", $"--{option} must be text, a number, a boolean, or a JSON array of these");
+        }
+    }
+}
