@@ -29,6 +29,10 @@ public sealed class GrainStateMutations
     public void Detects_a_sweep_that_removes_the_chunks_of_a_moved_state() => Mutation.IsFound(
         FaultPoint.SweepIgnoresMarker, "the simulator finds", Simulate(firstSeed: 13));
 
+    [Fact]
+    public void Detects_a_query_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
+        FaultPoint.QuerySkipsMovedStates, "the simulator finds", Simulate(firstSeed: 1));
+
     /// <param name="firstSeed">Finds the bug. If a change to the store outdates it, the test only takes longer.</param>
     private static Action<FaultPoints> Simulate(ulong firstSeed) => faults =>
     {

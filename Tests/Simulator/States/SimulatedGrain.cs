@@ -12,11 +12,18 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     private RecordVersion _version;
     private TimeSpan _writtenAt;
     private bool _wasRefused;
+    private Person?[] _inFlight = [];
+
+    /// <summary>Raised before a write is sent.</summary>
+    public event Action<StateAddress, Person?>? Writing;
 
     public StateAddress Address => address;
 
     /// <summary>The value that was last acknowledged or read.</summary>
     public Person? Known { get; private set; }
+
+    /// <summary>The values that the state may have now, or may get without a further write.</summary>
+    public IEnumerable<Person?> Possible => [Known, .. _inFlight, .. _unanswered.Select(write => write.Value)];
 
     public async Task CallAsync()
     {
@@ -75,6 +82,8 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
             FactsOf = stored => release.FactsOf(Person.Decode(stored)),
         };
         TimeSpan began = world.Cluster.Time.Now;
+        _inFlight = [next];
+        Writing?.Invoke(address, next);
         try
         {
             RecordWrite write = await rows.ChangeAsync(address, _version, change, default);
@@ -95,6 +104,10 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
         catch (InvalidOperationException) when (!release.Indexes.Contains(Person.ByEmail))
         {
             // This silo lacks the unique index.
+        }
+        finally
+        {
+            _inFlight = [];
         }
     }
 }

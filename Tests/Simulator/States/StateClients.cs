@@ -12,7 +12,7 @@ internal sealed class StateClients(StateWorld world, Random random)
 {
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork = ["state reads", "state writes", "large states", "taken values",
-        "expired states", "moved states", "built indexes", "checked images"];
+        "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries"];
 
     private static readonly int[] s_rules = [0, 1, 1, 5];
 
@@ -31,6 +31,8 @@ internal sealed class StateClients(StateWorld world, Random random)
             Job(300, MoveAsync), Job(1500, BuildAsync), Job(200, ResolveMarksAsync), Job(3000, CheckIndexesAsync),
             Job(400, ExpireAsync), Job(3000, GiveDeadlinesAsync),
             Repeat(100, SweepChunksAsync),
+            .. Enumerable.Range(0, 2)
+                .Select(_ => Repeat(300, new StateQuerier(world, new Random(random.Next())).QueryAsync)),
         ];
     }
 
