@@ -52,6 +52,8 @@ internal sealed class BackupFile : IBackup
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
         ReadPagesAsync(cancellationToken).SelectMany(page => page);
 
+    public bool Restores(ReadOnlySpan<byte> key) => ReservedKeyTable.IsRestored(key);
+
     private IReadOnlyList<BackupSection> FindSections() => Head.Sections ?? [new BackupSection(default,
         Head.Since is null ? null : Math.Max(0, (long)(Head.Moment - Earlier!.Head.Moment).TotalMilliseconds))];
 

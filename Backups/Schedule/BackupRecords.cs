@@ -70,9 +70,6 @@ internal static class BackupRecords
     public static readonly RecordRow<ScheduleRecord> Schedule = new("schedule", RecordJson.Default.ScheduleRecord);
     public static readonly RecordRow<RestoreRecord> Restore = new("restore", RecordJson.Default.RestoreRecord);
     public static readonly RecordRow<BackupWish> Wish = new("wish", RecordJson.Default.BackupWish);
-
-    public static bool Holds(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        family == ColumnFamily.Default && key.StartsWith("~orleans/backup/"u8);
 }
 
 internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : class

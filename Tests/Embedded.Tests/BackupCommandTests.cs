@@ -1,3 +1,4 @@
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Embedded.Tests;
@@ -72,6 +73,37 @@ public sealed class BackupCommandTests : ShellTests
         await LinesAsync($"del ~orleans/restore\nbackup {Quoted("old")}");
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(PathOf("old")));
+    }
+
+    [Fact]
+    public async Task A_queue_that_is_restored_by_its_prefix_into_a_younger_store_gets_new_rows_at_its_end()
+    {
+        await using var older = new TemporaryCluster();
+        ShellHost source = await older.StartHostAsync();
+        long last = 0;
+        for (int i = 0; i < 50; i++) last = await source.Store.EnqueueAsync("mail/"u8.ToArray(), "old"u8.ToArray());
+        using var input = new MemoryStream(System.Text.Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
+        await new Shell.ShellSession(source.Store, older.Cluster, null, null, new()).RunAsync(input, Stream.Null);
+
+        await LinesAsync($"restore {Quoted("mail")} --prefix mail/ --yes");
+        var mail = new StoreQueue(Host.Store, "mail/");
+        long added = await mail.EnqueueAsync("new"u8.ToArray());
+        Assert.Equal(added, Assert.Single(await mail.ReadAsync(after: last).ToListAsync()).Sequence);
+        Assert.Equal(51, await mail.CountAsync());
+    }
+
+    [Fact]
+    public async Task Reserved_keys_are_exported_and_restored_as_their_table_says()
+    {
+        string[] keys = ["~orleans/backup/x", "~orleans/classes/x", "~orleans/indexes/s/aliases/x", "~orleans/locks/x"];
+        foreach (string key in keys) await Host.Store.PutAsync(key, "1");
+        await LinesAsync($"export {Quoted("rows.tsv")}\nbackup {Quoted("full")}");
+        string exported = await File.ReadAllTextAsync(PathOf("rows.tsv"));
+        Assert.Equal(keys[1..], keys.Where(exported.Contains));
+
+        await Host.Store.DeleteRangeAsync(KeyRange.Prefix("~orleans/"));
+        await LinesAsync($"restore {Quoted("full")}");
+        await ExpectAsync([.. keys.Select(key => $"get {key}")], "(nil)", "1", "1", "(nil)");
     }
 
     protected override Task<ShellHost> StartHostAsync() => _cluster.StartHostAsync();

@@ -99,18 +99,12 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     private long VersionOfNow() =>
         (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>
-    /// Whether a row is application data. Grain directory entries, locks, leases and leader elections are not, because
-    /// they belong to running processes, and neither are the restore marker and the records of the store's own backups.
-    /// A restore does not copy such rows from the backup or change them in the new cluster.
-    /// </summary>
-    private static bool IsData(BackupRow row)
+    /// <summary>A restore copies no other rows from the backup, and changes no others in the new cluster.</summary>
+    private bool IsData(BackupRow row)
     {
         ReadOnlySpan<byte> key = row.Key.Span;
         return key[0] != '~' || row.Family != ColumnFamily.Default
-            || !(key.StartsWith("~orleans/directory/"u8) || key.StartsWith("~orleans/locks/"u8)
-                || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/backup/"u8)
-                || key.StartsWith("~orleans/leases/"u8) || key.SequenceEqual(MarkerKey.Span));
+            || (backup.Restores(key) && !key.SequenceEqual(MarkerKey.Span));
     }
 
     /// <summary>

@@ -35,17 +35,18 @@ internal sealed class RowLoader(KvClient client, long baseVersion, CancellationT
     /// <inheritdoc cref="ClusterRestore.MetNewerRows"/>
     public bool MetNewerRows { get; private set; }
 
-    /// <summary>Raises the versions in all groups to the base version.</summary>
-    public async Task RaiseVersionsAsync()
+    /// <summary>Raises the versions in the groups of a range to the base version.</summary>
+    /// <param name="range">The default is all keys.</param>
+    public async Task RaiseVersionsAsync(KeyRange range = default)
     {
         KvClient sender = (await NextLaneAsync()).Client;
         TimeSpan deadline = sender.NextDeadline();
-        for (byte[] start = []; ;)
+        for (byte[] start = range.Start.ToArray(); ;)
         {
             GroupDescriptor owner = sender.Ranges!.Find(start.AsSpan());
             byte[] raise = Operation.RaiseVersions(baseVersion, new KeyRange(start, owner.End));
             if (!await TrySendAsync(sender, owner.Group, raise, deadline)) continue;
-            if (owner.End.Length == 0) return;
+            if (owner.End.Length == 0 || !range.Contains(owner.End)) return;
             (start, deadline) = (owner.End, sender.NextDeadline());
         }
     }

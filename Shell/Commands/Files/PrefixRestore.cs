@@ -9,12 +9,12 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
     private const int MostShown = 20;
     private const int BatchRows = 100;
 
-    private static ReadOnlySpan<byte> Reserved => "~orleans/"u8;
+    private bool _hasQueues;
 
     /// <exception cref="ShellException">The prefix names reserved keys.</exception>
     public static void RequireAllowed(Word prefix)
     {
-        if (prefix.Bytes.Span.StartsWith(Reserved))
+        if (ReservedKeyTable.IsReserved(prefix.Bytes.Span))
             throw new ShellException("BadArgument", $"{prefix.Quoted} names keys below ~orleans/, which belong to the "
                 + "providers and depend on each other; restore the whole backup into a new cluster instead");
     }
@@ -31,6 +31,7 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
                 await Task.WhenAll(rows.Select(row => store.GetAsync(row.Key, new ReadOptions(row.Family), token)));
             foreach ((BackupRow row, ReadOnlyMemory<byte>? value) in rows.Zip(present))
             {
+                _hasQueues |= RestoredQueues.MayBeInQueue(row);
                 if (value is null) missing++;
                 else if (value.Value.Span.SequenceEqual(row.Value.Span)) equal++;
                 else if (++different <= MostShown) ShowOverwritten(output, row);
@@ -49,8 +50,11 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
         return missing + different + equal;
     }
 
+    /// <summary>Writes the rows. Call <see cref="ShowAsync"/> first.</summary>
     public async Task<long> WriteAsync(Action<long> progress, CancellationToken token)
     {
+        if (_hasQueues && store is KvClient client)
+            await RestoredQueues.PrepareAsync(client, backup, ReadBatchesAsync(token).SelectMany(rows => rows), token);
         long written = 0;
         await foreach (BackupRow[] rows in ReadBatchesAsync(token))
         {
@@ -84,7 +88,7 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
         long bytes = 0;
         await foreach (BackupRow row in backup.ReadAsync(token))
         {
-            if (!row.Key.Span.StartsWith(prefix.Span) || row.Key.Span.StartsWith(Reserved)) continue;
+            if (!row.Key.Span.StartsWith(prefix.Span) || ReservedKeyTable.IsReserved(row.Key.Span)) continue;
             limits.Check(row.Key, row.Value);
             bytes += row.Key.Length + row.Value.Length;
             if (batch.Count == BatchRows || (batch.Count > 0 && bytes > limits.MaxBatchBytes / 4))

@@ -28,7 +28,7 @@ internal sealed class Exporter(IKeyValueStore store, string path, ITransferForma
             var options = new ScanOptions(family);
             await foreach (KeyValueEntry entry in store.ScanAsync(default, default, options, cancellationToken))
             {
-                if (BackupRecords.Holds(family, entry.Key.Span)) continue;
+                if (!ReservedKeyTable.IsExported(family, entry.Key.Span)) continue;
                 format.Append(buffer, new TransferRow(family, entry.Key, entry.Value));
                 if (++rows % ReportEveryRows == 0) progress.Report(null, $"{rows} rows");
                 if (buffer.WrittenCount < WriteBytes) continue;

@@ -1,0 +1,73 @@
+using System.Text;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>Lists every key below <c>~orleans/</c>, and says what backups, exports and restores do with it.</summary>
+/// <remarks>A key that the table lacks counts as data, because a newer version may have written it.</remarks>
+internal static class ReservedKeyTable
+{
+    /// <summary>A name that ends with a slash stands for all keys that begin with it.</summary>
+    private static readonly (string Name, Owner Owner)[] s_table =
+    [
+        ("grains/", Owner.Application),
+        ("classes/", Owner.Application),
+        ("state/", Owner.Application),
+        ("layouts/", Owner.Application),
+        ("indexes/", Owner.Application), // With the aliases of classes.
+        ("deadlines/", Owner.Application),
+        ("moves/", Owner.Application),
+        ("transactional/", Owner.Application),
+        ("reminders/", Owner.Application),
+        ("cache/", Owner.Application),
+        ("streams/", Owner.Application),
+        ("stream-providers/", Owner.Application),
+        ("checkpoints/", Owner.Application),
+        ("journals/", Owner.Application),
+        ("events/", Owner.Application),
+        ("chunks/", Owner.Application),
+        ("uploads/", Owner.Application),
+        ("directory/", Owner.Process),
+        ("locks/", Owner.Process),
+        ("leaders/", Owner.Process),
+        ("leases/", Owner.Process),
+        ("restore", Owner.Process),
+        ("backup/", Owner.Store),
+    ];
+
+    private static readonly (byte[] Name, Owner Owner)[] s_others =
+        [.. s_table.Where(row => row.Owner != Owner.Application)
+            .Select(row => (Encoding.ASCII.GetBytes(row.Name), row.Owner))];
+
+    private enum Owner
+    {
+        /// <summary>Exported and restored.</summary>
+        Application,
+
+        /// <summary>Exported, but not restored: the row means something only while its process runs.</summary>
+        Process,
+
+        /// <summary>Neither exported nor restored: the row describes this one store.</summary>
+        Store,
+    }
+
+    private static ReadOnlySpan<byte> Root => "~orleans/"u8;
+
+    public static bool IsReserved(ReadOnlySpan<byte> key) => key.StartsWith(Root);
+
+    /// <summary>Whether exports and backups have a row.</summary>
+    public static bool IsExported(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        family != ColumnFamily.Default || OwnerOf(key) != Owner.Store;
+
+    /// <summary>Whether a restore copies a row of the default column family.</summary>
+    public static bool IsRestored(ReadOnlySpan<byte> key) => OwnerOf(key) == Owner.Application;
+
+    private static Owner OwnerOf(ReadOnlySpan<byte> key)
+    {
+        if (!IsReserved(key)) return Owner.Application;
+        ReadOnlySpan<byte> rest = key[Root.Length..];
+        foreach ((byte[] name, Owner owner) in s_others)
+            if (name[^1] == '/' ? rest.StartsWith(name) : rest.SequenceEqual(name)) return owner;
+        return Owner.Application;
+    }
+}
