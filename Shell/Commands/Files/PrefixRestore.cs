@@ -1,4 +1,5 @@
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;

@@ -122,6 +122,17 @@ public sealed class InterruptedCommitTests
     }
 
     [Fact]
+    public void A_reader_learns_of_a_committed_write_that_is_still_only_prepared()
+    {
+        var held = new HeldCommit(resolves: false);
+        var range = KeyRange.Between("n", "");
+        WatchToken since = held.Cluster.Run(() => held.Other.MarkAsync(range, default));
+        held.StopBefore(OperationKind.Finish);
+        RangeChanges found = held.Cluster.Run(() => held.Other.CatchUpAsync(range, since, default))!;
+        Assert.Equal("z", Bytes.Text(Assert.Single(found.Changes).Key.Span));
+    }
+
+    [Fact]
     public void A_write_waits_while_a_transaction_condition_locks_its_key() => WriteToLockedKey(default);
 
     internal static void WriteToLockedKey(FaultPoints faults)

@@ -1,6 +1,5 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Ranges;
-using Orleans.Raft.KeyValue.Tests.Transactions;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -22,16 +21,6 @@ public sealed class CatchUpTests
         RangeChanges found = cluster.Run(() => client.CatchUpAsync(KeyRange.All, since, default))!;
         Assert.Equal("b c d e z", KeysOf(found));
         Assert.Equal("", KeysOf(cluster.Run(() => client.CatchUpAsync(KeyRange.All, found.Token, default))!));
-    }
-
-    [Fact]
-    public void A_reader_learns_of_a_committed_write_that_is_still_only_prepared()
-    {
-        var held = new HeldCommit(resolves: false);
-        var range = KeyRange.Between("n", "");
-        WatchToken since = held.Cluster.Run(() => held.Other.MarkAsync(range, default));
-        held.StopBefore(OperationKind.Finish);
-        Assert.Equal("z", KeysOf(held.Cluster.Run(() => held.Other.CatchUpAsync(range, since, default))!));
     }
 
     [Fact]

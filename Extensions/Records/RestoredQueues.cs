@@ -1,6 +1,6 @@
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Backups;
+namespace Orleans.Raft.Extensions;
 
 /// <summary>
 /// Prepares a running cluster for the rows of a <see cref="StoreQueue"/> from a backup. A new row's sequence number is
