@@ -87,6 +87,16 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public void A_query_catches_up_only_after_the_wait_and_does_not_end_it()
+    {
+        RestartAll(options => options);
+        Assert.False(_cluster.Run(() => _client.CanCatchUpAsync(default).AsTask()));
+        Assert.StartsWith("formats 0.3.0: kept for", Status);
+        _cluster.Complete(new FinishUpgradeRequest());
+        Assert.True(_cluster.Run(() => _client.CanCatchUpAsync(default).AsTask()));
+    }
+
+    [Fact]
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
         Assert.StartsWith("A new call needs all nodes to run version 0.4.0", Assert.Throws<UpgradeNeededException>(
