@@ -89,7 +89,7 @@ public sealed class LateCommitTests
 
     private static void Configure(ISiloBuilder silo, bool hasTransactionalStorage)
     {
-        silo.AddOrleansRaftGrainDirectory(ProviderCluster.DirectoryName).UseOrleansRaft().UseTransactions();
+        silo.AddOrleansRaftGrainDirectory(NoteGrain.DirectoryName).UseOrleansRaft().UseTransactions();
         if (hasTransactionalStorage) silo.AddOrleansRaftTransactionalStateStorageAsDefault();
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = RaftTestCluster.Deadline)
             .Configure<TransactionalStateOptions>(options =>

@@ -97,6 +97,6 @@ public sealed class OldApplicationTests : IAsyncLifetime
 
     private Task<IHost> StartAsync(string folder, StoreEngine? engine = null) => _silos.StartAsync(folder,
         options => options.Engine = engine, builder => builder
-        .UseOrleansRaft().AddOrleansRaftGrainDirectory(ProviderCluster.DirectoryName).AddOrleansRaftDistributedCache()
+        .UseOrleansRaft().AddOrleansRaftGrainDirectory(NoteGrain.DirectoryName).AddOrleansRaftDistributedCache()
         .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions());
 }

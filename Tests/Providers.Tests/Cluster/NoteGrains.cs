@@ -3,7 +3,7 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 [GenerateSerializer]
-public sealed class Note
+public sealed class TextNote
 {
     [Id(0)]
     public string Text { get; set; } = "";
@@ -16,7 +16,7 @@ public sealed class OtherNote
     public string Text { get; set; } = "";
 }
 
-public interface INoteGrain : IGrain
+public interface IAnyNote : IGrain
 {
     /// <summary>Reads the state from its storage; null if there is none.</summary>
     Task<string?> Read();
@@ -25,17 +25,17 @@ public interface INoteGrain : IGrain
     Task Write(string? text);
 }
 
-public interface IGuidNote : INoteGrain, IGrainWithGuidKey;
+public interface IGuidNote : IAnyNote, IGrainWithGuidKey;
 
-public interface IGuidCompoundNote : INoteGrain, IGrainWithGuidCompoundKey;
+public interface IGuidCompoundNote : IAnyNote, IGrainWithGuidCompoundKey;
 
-public interface IIntegerNote : INoteGrain, IGrainWithIntegerKey;
+public interface IIntegerNote : IAnyNote, IGrainWithIntegerKey;
 
-public interface IIntegerCompoundNote : INoteGrain, IGrainWithIntegerCompoundKey;
+public interface IIntegerCompoundNote : IAnyNote, IGrainWithIntegerCompoundKey;
 
-public interface IStringNote : INoteGrain, IGrainWithStringKey;
+public interface IStringNote : IAnyNote, IGrainWithStringKey;
 
-public abstract class NoteGrain(IPersistentState<Note> state) : Grain, INoteGrain
+public abstract class AnyNote(IPersistentState<TextNote> state) : Grain, IAnyNote
 {
     public async Task<string?> Read()
     {
@@ -51,22 +51,22 @@ public abstract class NoteGrain(IPersistentState<Note> state) : Grain, INoteGrai
     }
 }
 
-public sealed class GuidNote([PersistentState("guid")] IPersistentState<Note> state) : NoteGrain(state), IGuidNote;
+public sealed class GuidNote([PersistentState("guid")] IPersistentState<TextNote> state) : AnyNote(state), IGuidNote;
 
-public sealed class GuidCompoundNote([PersistentState("guid+")] IPersistentState<Note> state)
-    : NoteGrain(state), IGuidCompoundNote;
+public sealed class GuidCompoundNote([PersistentState("guid+")] IPersistentState<TextNote> state)
+    : AnyNote(state), IGuidCompoundNote;
 
-public sealed class IntegerNote([PersistentState("integer")] IPersistentState<Note> state)
-    : NoteGrain(state), IIntegerNote;
+public sealed class IntegerNote([PersistentState("integer")] IPersistentState<TextNote> state)
+    : AnyNote(state), IIntegerNote;
 
 /// <summary>Shares its state's name with <see cref="OldStyleNote"/>.</summary>
-public sealed class IntegerCompoundNote([PersistentState("state")] IPersistentState<Note> state)
-    : NoteGrain(state), IIntegerCompoundNote;
+public sealed class IntegerCompoundNote([PersistentState("state")] IPersistentState<TextNote> state)
+    : AnyNote(state), IIntegerCompoundNote;
 
-public sealed class StringNote([PersistentState("a/string")] IPersistentState<Note> state)
-    : NoteGrain(state), IStringNote;
+public sealed class StringNote([PersistentState("a/string")] IPersistentState<TextNote> state)
+    : AnyNote(state), IStringNote;
 
-public interface IOldStyleNote : INoteGrain, IGrainWithIntegerKey;
+public interface IOldStyleNote : IAnyNote, IGrainWithIntegerKey;
 
 public sealed class OldStyleNote : Grain<OtherNote>, IOldStyleNote
 {
@@ -90,13 +90,13 @@ public interface ITransactionalNote : IGrainWithStringKey
     Task<string> Append(string text);
 }
 
-public sealed class TransactionalNote([TransactionalState("kept")] ITransactionalState<Note> state)
+public sealed class TransactionalNote([TransactionalState("kept")] ITransactionalState<TextNote> state)
     : Grain, ITransactionalNote
 {
     public Task<string> Append(string text) => state.PerformUpdate(note => note.Text += text);
 }
 
-public sealed class ApartNote([TransactionalState("apart", "own")] ITransactionalState<Note> state)
+public sealed class ApartNote([TransactionalState("apart", "own")] ITransactionalState<TextNote> state)
     : Grain, ITransactionalNote
 {
     public Task<string> Append(string text) => state.PerformUpdate(note => note.Text += text);

@@ -37,7 +37,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [InlineData(null)]
     public async Task A_change_that_reaches_the_other_provider_after_the_import_is_not_lost(string? text)
     {
-        GrainState<Note> state = await ReadAsync(_moving);
+        GrainState<TextNote> state = await ReadAsync(_moving);
         await ChangeAsync(_moving, state, "early");
         _other.BeforeChange = async () =>
         {
@@ -56,7 +56,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     public async Task An_ETag_of_the_other_provider_is_refused_after_a_rival_has_written(bool beforeTheMove)
     {
         await ChangeAsync(_other, new(), "first");
-        GrainState<Note> stale = await ReadAsync(_moving);
+        GrainState<TextNote> stale = await ReadAsync(_moving);
         if (!beforeTheMove) await _stages.BeginAsync(default);
         await ChangeAsync(_moving, await ReadAsync(_moving), "rival");
         await _stages.BeginAsync(default);
@@ -85,7 +85,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [Fact]
     public async Task A_delayed_import_does_not_undo_a_clear_that_began_before_the_move()
     {
-        GrainState<Note> state = await ReadAsync(_moving);
+        GrainState<TextNote> state = await ReadAsync(_moving);
         await ChangeAsync(_moving, state, "old");
         TaskCompletionSource hasRead = new(), isCleared = new();
         Task<string?>? reading = null;
@@ -115,9 +115,9 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [Fact]
     public async Task An_interrupted_copy_goes_on_after_its_last_page_and_reports_what_it_cannot_read()
     {
-        KnownState known = KnownState.FindAll(_cluster.Silo, [(typeof(StringNote), typeof(Note), "s")], _name)[0];
+        KnownState known = KnownState.FindAll(_cluster.Silo, [(typeof(StringNote), typeof(TextNote), "s")], _name)[0];
         GrainId[] grains = [.. "abc".Select(key => GrainId.Create(known.GrainType, $"{key}"))];
-        foreach (GrainId grain in grains[..2]) await _other.WriteStateAsync("s", grain, new GrainState<Note>(new()));
+        foreach (GrainId grain in grains[..2]) await _other.WriteStateAsync("s", grain, new GrainState<TextNote>(new()));
         await _other.WriteStateAsync("s", grains[2], new GrainState<int[]>([1]));
         await _stages.BeginAsync(default);
 
@@ -159,9 +159,9 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
         serviceType == typeof(StateStore) ? _own : _stages;
 
-    private static async Task<GrainState<Note>> ReadAsync(IGrainStorage storage)
+    private static async Task<GrainState<TextNote>> ReadAsync(IGrainStorage storage)
     {
-        var state = new GrainState<Note>();
+        var state = new GrainState<TextNote>();
         await storage.ReadStateAsync("s", Grain, state);
         return state;
     }
@@ -169,9 +169,9 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     private static async Task<string?> TextAsync(IGrainStorage storage) =>
         await ReadAsync(storage) is { RecordExists: true } state ? state.State!.Text : null;
 
-    private static Task ChangeAsync(IGrainStorage storage, GrainState<Note> state, string? text)
+    private static Task ChangeAsync(IGrainStorage storage, GrainState<TextNote> state, string? text)
     {
-        state.State = new Note { Text = text ?? "" };
+        state.State = new TextNote { Text = text ?? "" };
         return text is null ? storage.ClearStateAsync("s", Grain, state) : storage.WriteStateAsync("s", Grain, state);
     }
 

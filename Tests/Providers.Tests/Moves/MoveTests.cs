@@ -137,7 +137,7 @@ public sealed class MoveTests
         _deployment = other.AddTo;
         await using InProcessTestCluster cluster = await StartAsync(silos: 1);
         var guid = Guid.Parse("f81d4fae-7dec-11d0-a765-00a0c91e6bf6");
-        INoteGrain[] notes =
+        IAnyNote[] notes =
         [
             .. new[] { guid, Guid.Empty }.Select(key => Grains.GetGrain<IGuidNote>(key)),
             .. new[] { 0, 1, 2, 3, -1, long.MinValue }.Select(key => Grains.GetGrain<IIntegerNote>(key)),
@@ -146,7 +146,7 @@ public sealed class MoveTests
             Grains.GetGrain<IGuidCompoundNote>(guid, "a+b"), Grains.GetGrain<IIntegerCompoundNote>(0, "x/y"),
             Grains.GetGrain<IOldStyleNote>(7),
         ];
-        foreach (INoteGrain note in notes) await WriteAsync(note, $"{note.GetGrainId()}");
+        foreach (IAnyNote note in notes) await WriteAsync(note, $"{note.GetGrainId()}");
         await WriteAsync(Grains.GetGrain<IIntegerNote>(4), new string('x', 1_500_000));
         await Grains.GetGrain<ITransactionalNote>("t", typeof(TransactionalNote).FullName).Append("a");
         foreach (string name in new[] { "kept", "removed", "later" }) await RemindAsync(name);
@@ -201,7 +201,7 @@ public sealed class MoveTests
         if (move is not null) await Wait.UntilAsync(() => Move.HasBegunAsync());
     }
 
-    private Task WriteAsync(INoteGrain note, string? text) => note.Write(_expected[note.GetGrainId()] = text);
+    private Task WriteAsync(IAnyNote note, string? text) => note.Write(_expected[note.GetGrainId()] = text);
 
     private Task<string?> RemindAsync(string name) => Reminders.UpsertRow(new ReminderEntry
     {
@@ -217,7 +217,7 @@ public sealed class MoveTests
     private async Task CheckAsync()
     {
         foreach ((GrainId grain, string? text) in _expected)
-            Assert.Equal((grain, text), (grain, await Grains.GetGrain<INoteGrain>(grain).Read()));
+            Assert.Equal((grain, text), (grain, await Grains.GetGrain<IAnyNote>(grain).Read()));
     }
 
     private async Task CheckAsync(string transactional, string reminders)

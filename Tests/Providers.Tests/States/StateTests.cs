@@ -38,17 +38,17 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         string[] keys =
             [.. Enumerable.Range(0, 4200).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
         await Task.WhenAll(keys.Select(key => Client.GetGrain<IStringNote>(key).Write(key)));
-        List<StoredState<Note>> all = await States.ListAsync<IStringNote, Note>("a/string").ToListAsync();
+        List<StoredState<TextNote>> all = await States.ListAsync<IStringNote, TextNote>("a/string").ToListAsync();
         Assert.Equal(keys.Order(), all.Select(state => $"{state.Id.Key}").Order());
         Assert.All(all, state => Assert.Equal(($"{state.Id.Key}", false), (state.State.Text, state.IsIdShortened)));
         StateAddress first = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>()
             .AddressOf("Default", new StateRecord(all[0].Id, "a/string"));
         Assert.Equal($"{(await Store.ReadAsync(first.RowKey))!.Version}", all[0].Version);
         Assert.Equal(all[501..].Select(state => state.Id),
-            await States.ListAsync<IStringNote, Note>("a/string", all[500].Place).Select(state => state.Id)
+            await States.ListAsync<IStringNote, TextNote>("a/string", all[500].Place).Select(state => state.Id)
                 .ToListAsync());
         await Assert.ThrowsAsync<ArgumentException>(
-            async () => await States.ListAsync<IStringNote, Note>("", "?").ToListAsync());
+            async () => await States.ListAsync<IStringNote, TextNote>("", "?").ToListAsync());
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await Index("none").FindAsync(1));
     }
 
@@ -197,7 +197,7 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
             ? Client.GetGrain<ITransactionalNote>(_name, typeof(TransactionalNote).FullName)
             : Client.GetGrain<ITransactionalNote>(_name, typeof(ApartNote).FullName);
         Assert.Equal("a", await note.Append("a"));
-        await Wait.UntilAsync(() => States.TryDeleteTransactionalAsync<Note>(note.GetGrainId(), state, provider));
+        await Wait.UntilAsync(() => States.TryDeleteTransactionalAsync<TextNote>(note.GetGrainId(), state, provider));
         await Assert.ThrowsAnyAsync<OrleansException>(() => note.Append("lost"));
         string? text = null;
         await Wait.UntilAsync(

@@ -50,10 +50,12 @@ public sealed class Balance
     public int Amount { get; set; }
 }
 
-[GrainDirectory(ProviderCluster.DirectoryName)]
+[GrainDirectory(NoteGrain.DirectoryName)]
 public sealed class NoteGrain([PersistentState("note")] IPersistentState<Note> note, IDistributedCache cache)
     : Grain, INoteGrain, IRemindable
 {
+    public const string DirectoryName = "raft";
+
     public Task<Note> Read() => Task.FromResult(note.State);
 
     public Task Write(byte[] content)
@@ -83,7 +85,7 @@ public sealed class NoteGrain([PersistentState("note")] IPersistentState<Note> n
     }
 }
 
-[Reentrant, GrainDirectory(ProviderCluster.DirectoryName)]
+[Reentrant, GrainDirectory(NoteGrain.DirectoryName)]
 public sealed class AccountGrain([TransactionalState("balance")] ITransactionalState<Balance> balance)
     : Grain, IAccountGrain
 {

@@ -1,8 +1,9 @@
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The reminder table, called as Orleans calls it.</summary>
 [Collection(nameof(ProviderCluster))]

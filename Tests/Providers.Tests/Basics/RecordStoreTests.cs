@@ -1,8 +1,9 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using Orleans.Raft.Orleans.Tests;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Tests that chunked values are written atomically and leave no stray chunks, whichever step fails.</summary>
 [Collection(nameof(ProviderCluster))]

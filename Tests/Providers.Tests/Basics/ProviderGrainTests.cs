@@ -2,11 +2,12 @@ using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core.Internal;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
 using Orleans.Transactions;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The providers as an application's grains use them.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -1,11 +1,12 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 using Orleans.Transactions;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The default format of states.</summary>
 [Collection(nameof(ProviderCluster))]

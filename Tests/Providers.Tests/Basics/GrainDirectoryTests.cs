@@ -2,10 +2,11 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The grain directory, called as Orleans calls it.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -3,9 +3,10 @@ using Orleans.Configuration;
 using Orleans.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Storage;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Three silos with all providers. Records, chunks and markers lie in different groups.</summary>
 public sealed class ProviderCluster : IAsyncLifetime
@@ -15,7 +16,7 @@ public sealed class ProviderCluster : IAsyncLifetime
     public const string Tiny = "tiny";
 
     /// <summary>The name of the grain directory. The test host replaces the default one with its own.</summary>
-    public const string DirectoryName = "raft";
+    public const string DirectoryName = NoteGrain.DirectoryName;
 
     private static readonly string[] Boundaries = ["chunks/", "reminders/ring/8", "uploads/"];
 

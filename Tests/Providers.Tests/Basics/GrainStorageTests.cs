@@ -2,9 +2,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using Orleans.Storage;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Grain storage, called as Orleans calls it.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -2,13 +2,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Transactional state storage, called as Orleans calls it.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Net;
+using Orleans.Raft.Orleans.Tests;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 [GenerateSerializer]
 public sealed class Subscriber

@@ -4,9 +4,10 @@ using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using Orleans.Raft.Orleans.Tests;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The cache, in silos and in a client.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -5,9 +5,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using static Orleans.Raft.Orleans.Tests.ProviderCluster;
+using Orleans.Raft.Orleans.Tests;
+using static Orleans.Raft.Providers.Tests.ProviderCluster;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Locks and leader election, in silos and in a client.</summary>
 [Collection(nameof(ProviderCluster))]

@@ -5,8 +5,9 @@ using Orleans.Core.Internal;
 using Orleans.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>The providers on a store whose memory is full.</summary>
 public sealed class FullStoreTests
