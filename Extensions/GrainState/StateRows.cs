@@ -39,6 +39,9 @@ internal sealed class StateRows
 
     public ProviderRuntime Runtime => Records.Runtime;
 
+    /// <summary>Whether no state is still to come from another provider; null if none ever is.</summary>
+    public Func<CancellationToken, ValueTask<bool>>? HaveArrived { get; init; }
+
     /// <summary>Reads a state; null if it has no row.</summary>
     public Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
         Layout.Known == LayoutStage.Moved || address.OldHash is null

@@ -20,6 +20,8 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
     {
         if (change.IsImport || rows.Catalog.Known.IsComplete(claimed.Id)
             || rows.Runtime.Faults.Has(FaultPoint.ClaimDuringBuild) || await HasHadAsync(claimed, entry, token)) return;
+        // A move may take days, and the other provider has never kept values unique. The build after it reports them.
+        if (rows.HaveArrived is { } haveArrived && !await haveArrived(token)) return;
         DateTimeOffset until = rows.Runtime.Now + LongestWait;
         while (!(await rows.Catalog.ReadAsync(token)).IsComplete(claimed.Id))
         {

@@ -20,7 +20,7 @@ internal sealed class SiloStates(
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
-        new StateRows(services.GetStore(), _service, IsUpgradedAsync, Runtime));
+        new StateRows(services.GetStore(), _service, IsUpgradedAsync, Runtime) { HaveArrived = HaveArrivedAsync });
 
     public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 

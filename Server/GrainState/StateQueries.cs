@@ -115,7 +115,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         {
             return states.OptionsOf(address.Kind)!.Deserialize<T>(value);
         }
-        catch (Exception failure)
+        catch (Exception failure) when (failure is not KeyValueException)
         {
             throw new InvalidDataException($"The state {address} cannot be read as {typeof(T)}: {failure.Message}");
         }

@@ -92,7 +92,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         {
             return rules.FactsOf(value, options);
         }
-        catch (Exception failure)
+        catch (Exception failure) when (failure is not KeyValueException)
         {
             throw new KeyValueArgumentException("BadArgument",
                 $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");

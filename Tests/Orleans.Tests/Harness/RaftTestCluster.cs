@@ -73,7 +73,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
                 Configure?.Invoke(raft);
             });
             silo.Services.AddHostedService<DirectoryStopper>();
-            silo.Configure<GrainDirectoryOptions>(cache => cache.CacheSize = Silo.SiloHost.DirectoryCacheSize);
+            silo.Configure<GrainDirectoryOptions>(cache => cache.CacheSize = 10_000);
             ConfigureSilo?.Invoke(silo);
         });
         builder.ConfigureClient(client =>

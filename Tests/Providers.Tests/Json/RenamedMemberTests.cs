@@ -63,7 +63,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await cluster.Store.PutAsync(key, new ClassRow("", [(0, "Before")]).Encode());
         await cluster.Silo.GetRequiredService<IGrainStorage>()
             .WriteStateAsync("s", GrainId.Create("renamed", "1"), new GrainState<Renamed>(new()));
-        Assert.Equal([(0, "Before"), (0, "After")],
+        Assert.Equal([(0, "Before"), (0, "After"), (ClassRow.OwnName, typeof(Renamed).FullName!)],
             ClassRow.Decode("", key, (await cluster.Store.GetAsync(key))!.Value).Names);
     }
 

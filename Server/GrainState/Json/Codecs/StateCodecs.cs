@@ -59,7 +59,7 @@ internal sealed class StateCodecs
     public async Task LearnRenamesAsync(CancellationToken token)
     {
         await foreach ((string name, string alias) in Names.ListRenamesAsync(token))
-            if ((Json.Aliases.GetValueOrDefault(alias) ?? Resolve(alias)) is { } type) Json.Aliases.TryAdd(name, type);
+            if ((Resolve(alias) ?? Json.Aliases.GetValueOrDefault(alias)) is { } type) Json.Aliases.TryAdd(name, type);
     }
 
     private Type? Resolve(string name)
