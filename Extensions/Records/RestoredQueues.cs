@@ -9,26 +9,39 @@ namespace Orleans.Raft.Extensions;
 internal static class RestoredQueues
 {
     /// <summary>A queue's row never has a version below its sequence number.</summary>
-    public static bool MayBeInQueue(BackupRow row) => SequenceOf(row) is > 0 and var sequence && sequence <= row.Version;
+    private static bool MayBeInQueue(BackupRow row) => SequenceOf(row) is > 0 and var sequence && sequence <= row.Version;
 
     /// <summary>Raises the versions of the groups that would number new rows below these rows.</summary>
-    /// <remarks>It leaves other groups alone, because raising needs an administrator and restarts watches that lag.
-    /// </remarks>
+    /// <remarks>Any row counts, because it may hold the position of a reader whose queue is empty. Raising needs an
+    /// administrator, so only a queue's own rows insist on it.</remarks>
     public static async Task PrepareAsync(
         KvClient client, IBackup backup, IAsyncEnumerable<BackupRow> rows, CancellationToken token)
     {
         (GroupDescriptor Group, long Version)? known = null;
-        await foreach (BackupRow row in rows.Where(MayBeInQueue).WithCancellation(token))
+        bool mayRaise = true;
+        await foreach (BackupRow row in rows.WithCancellation(token))
         {
-            byte[] end = QueueKeys.Last(row.Key.Span[..^QueueKeys.Digits]);
-            if (known is var (group, least) && group.Contains(end) && least >= SequenceOf(row)) continue;
+            bool isQueued = MayBeInQueue(row);
+            if (!isQueued && !mayRaise) continue;
+            (byte[] end, long needed) = isQueued
+                ? (QueueKeys.Last(row.Key.Span[..^QueueKeys.Digits]), SequenceOf(row))
+                : (row.Key.ToArray(), row.Version);
+            if (known is var (group, least) && group.Contains(end) && least >= needed) continue;
             GroupDescriptor owner = client.Ranges!.Find(end);
             long version = await client.ReadLastVersionAsync(end, token);
-            if (version < SequenceOf(row))
+            try
             {
-                version = Math.Max(backup.HighestVersion, row.Version);
-                await using var loader = new RowLoader(client, version, token);
-                await loader.RaiseVersionsAsync(new KeyRange(end, (byte[])[.. end, 0]));
+                if (version < needed)
+                {
+                    long raised = Math.Max(backup.HighestVersion, row.Version);
+                    await using var loader = new RowLoader(client, raised, token);
+                    await loader.RaiseVersionsAsync(new KeyRange(end, (byte[])[.. end, 0]));
+                    version = raised;
+                }
+            }
+            catch (AccessDeniedException) when (!isQueued)
+            {
+                mayRaise = false;
             }
             // If the group has changed meanwhile, the version may hold for only a part of its former range.
             known = client.Ranges.Find(end) == owner ? (owner, version) : null;

@@ -46,6 +46,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             if (!writes) return (PairOutcome.Different, version, theirs.ETag);
 
             StateChange import = theirs.RecordExists ? states.Write(state, theirs.State) : states.Clear<T>();
+            await states.Options.SaveNamesAsync(token);
             RecordWrite write = await states.ChangeAsync<T>(state, version, import with
             {
                 Stamp = (ImportMark << 16) | (states.Runtime.NextRandom() & 0xffff),

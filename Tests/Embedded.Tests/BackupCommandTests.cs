@@ -93,6 +93,22 @@ public sealed class BackupCommandTests : ShellTests
     }
 
     [Fact]
+    public async Task An_empty_queue_gets_new_rows_after_the_restored_position_of_its_reader()
+    {
+        await using var older = new TemporaryCluster();
+        ShellHost source = await older.StartHostAsync();
+        long last = 0;
+        for (int i = 0; i < 50; i++) last = await source.Store.EnqueueAsync("mail/rows/"u8.ToArray(), "old"u8.ToArray());
+        await new StoreQueue(source.Store, "mail/rows/").TrimAsync(through: last);
+        await source.Store.PutAsync("mail/reader", $"{last}");
+        using var input = new MemoryStream(System.Text.Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
+        await new Shell.ShellSession(source.Store, older.Cluster, null, null, new()).RunAsync(input, Stream.Null);
+
+        await LinesAsync($"restore {Quoted("mail")} --prefix mail/ --yes");
+        Assert.InRange(await new StoreQueue(Host.Store, "mail/rows/").EnqueueAsync("new"u8.ToArray()), last + 1, long.MaxValue);
+    }
+
+    [Fact]
     public async Task Reserved_keys_are_exported_and_restored_as_their_table_says()
     {
         string[] keys = ["~orleans/backup/x", "~orleans/classes/x", "~orleans/indexes/s/aliases/x", "~orleans/locks/x"];

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 /// <remarks>
 /// When a state's value changes, its entry can move ahead of the reader or behind it. The caller therefore remembers the
 /// states that it has had, and after the last page asks for those that have moved. Unlike a view of the groups, this
-/// pins no rows, needs no cut, survives a change of leader, and lets the caller take any time between pages.
+/// pins no rows, holds up no write, survives a change of leader, and lets the caller take any time between pages.
 /// </remarks>
 internal static class ExactQuery
 {

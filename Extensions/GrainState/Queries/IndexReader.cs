@@ -22,7 +22,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
 {
     private const int PageBytes = 4 << 20;
 
-    /// <summary>A step that reads only entries takes so many times the rows of a page.</summary>
+    /// <summary>Entries are small, so a step that reads no states takes this many pages of them.</summary>
     private const int EntriesPerState = 4;
 
     /// <returns>Null if this silo does not have the index.</returns>
@@ -56,7 +56,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
             $"The index '{shape.Name}' is being built, and has {index.Visited} states so far. Try again."),
         null => throw new InvalidOperationException($"The index '{shape.Name}' has been dropped."),
         _ => throw new InvalidOperationException($"The build of the index '{shape.Name}' has met problems "
-            + $"({index.ProblemCount}). Mend them, and run: kv state rebuild {shape.Name}. "
+            + $"({index.ProblemCount}). Fix them, and run: kv state rebuild {shape.Name}. "
             + $"{string.Join(' ', index.Problems.Take(3))}"),
     };
 

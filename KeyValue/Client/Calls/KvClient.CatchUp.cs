@@ -11,7 +11,8 @@ internal sealed record RangeChanges(List<WatchedChange> Changes, WatchToken Toke
 public sealed partial class KvClient
 {
     /// <summary>
-    /// Whether every node answers <see cref="CatchUpAsync"/>. It does not end the wait after an upgrade.
+    /// Whether every node answers <see cref="CatchUpAsync"/>. Asking does not make an upgraded cluster
+    /// leave its old formats.
     /// </summary>
     internal async ValueTask<bool> CanCatchUpAsync(CancellationToken token)
     {

@@ -10,8 +10,6 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
     private const int MostShown = 20;
     private const int BatchRows = 100;
 
-    private bool _hasQueues;
-
     /// <exception cref="ShellException">The prefix names reserved keys.</exception>
     public static void RequireAllowed(Word prefix)
     {
@@ -32,7 +30,6 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
                 await Task.WhenAll(rows.Select(row => store.GetAsync(row.Key, new ReadOptions(row.Family), token)));
             foreach ((BackupRow row, ReadOnlyMemory<byte>? value) in rows.Zip(present))
             {
-                _hasQueues |= RestoredQueues.MayBeInQueue(row);
                 if (value is null) missing++;
                 else if (value.Value.Span.SequenceEqual(row.Value.Span)) equal++;
                 else if (++different <= MostShown) ShowOverwritten(output, row);
@@ -54,7 +51,7 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
     /// <summary>Writes the rows. Call <see cref="ShowAsync"/> first.</summary>
     public async Task<long> WriteAsync(Action<long> progress, CancellationToken token)
     {
-        if (_hasQueues && store is KvClient client)
+        if (store is KvClient client)
             await RestoredQueues.PrepareAsync(client, backup, ReadBatchesAsync(token).SelectMany(rows => rows), token);
         long written = 0;
         await foreach (BackupRow[] rows in ReadBatchesAsync(token))

@@ -19,6 +19,9 @@ internal abstract class Codec(Type type, StateCodecs codecs)
     /// <summary>Whether <c>$id</c>, <c>$ref</c> and <c>$type</c> have no special meaning in a value.</summary>
     public virtual bool IsFreeForm => false;
 
+    /// <summary>Whether a stored <c>$type</c> may choose this codec. If not, Json.NET and its binder decide.</summary>
+    public virtual bool MayBeNamed => true;
+
     protected StateCodecs Codecs => codecs;
 
     /// <summary>The type that <c>$type</c> names.</summary>

@@ -7,6 +7,9 @@ internal abstract class CollectionCodec<T>(
     Type type, Type named, StateCodecs codecs, Func<List<T>, object?, object>? build)
     : Codec(type, codecs)
 {
+    /// <summary>Stands for the type's default comparer, where the member's initial value has another.</summary>
+    private const string DefaultComparer = "default";
+
     private readonly bool _isFramework =
         named.IsArray || named.Namespace?.StartsWith("System.", StringComparison.Ordinal) == true;
     private readonly Type[] _arguments = named.IsArray ? [typeof(T)] : named.GenericTypeArguments;
@@ -17,7 +20,8 @@ internal abstract class CollectionCodec<T>(
 
     /// <summary>A collection of .NET needs no permission if the member's type names its items.</summary>
     public override bool CanStandFor(Codec declared) =>
-        base.CanStandFor(declared) || (_isFramework && _arguments.SequenceEqual(declared.Type.GenericTypeArguments));
+        base.CanStandFor(declared)
+        || (_isFramework && _arguments is not [] && _arguments.SequenceEqual(declared.Type.GenericTypeArguments));
 
     public override bool CanFill(object existing) => Grows && existing is ICollection<T> { IsReadOnly: false };
 
@@ -26,9 +30,9 @@ internal abstract class CollectionCodec<T>(
     {
         if (writer.IsComputed) return;
         object? comparer = _isFramework ? Comparers.OwnOf(collection) : null;
-        if (comparer is not null && Grows && writer.IsAtMember
-            && IsLike(writer.Member!.InitialComparer.Value, comparer))
-            comparer = null;
+        if (_isFramework && Grows && writer.IsAtMember && writer.Member!.Parameter < 0 && !writer.IsReadLater(collection)
+            && writer.Member.InitialComparer.Value is { } initial)
+            comparer = comparer is null ? DefaultComparer : IsLike(initial, comparer) ? null : comparer;
         if (comparer is null && keys is null) return;
         writer.Keep(ExactKind.Keys, Codecs.Binary.TryWrite(new[] { comparer, keys }, out _),
             keys is null ? "a collection loses its comparer" : "the keys of a dictionary change", offset: offset);
@@ -47,8 +51,8 @@ internal abstract class CollectionCodec<T>(
     protected ICollection<T> Begin(StateReader reader, ValueHead head, object? existing, object? comparer)
     {
         if (!Grows) return new List<T>();
-        var items = (ICollection<T>)(comparer is not null ? Activator.CreateInstance(Type, comparer)!
-            : existing is ICollection<T> ? existing
+        var items = (ICollection<T>)(comparer is not (null or DefaultComparer) ? Activator.CreateInstance(Type, comparer)!
+            : comparer is null && existing is ICollection<T> ? existing
             : Activator.CreateInstance(Type)!);
         if (items.Count > 0) items.Clear();
         reader.AddCollection(head, items);

@@ -18,7 +18,12 @@ internal enum ExactKind
 
 /// <summary>What JSON loses of the value at <paramref name="Offset"/>.</summary>
 /// <param name="SameAs">The offset of the earlier list.</param>
-internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs);
+internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs)
+{
+    /// <summary>While the state is written: the <c>$id</c>s inside a whole value, after the first and up to the last.
+    /// </summary>
+    public (int After, int Last) Ids { get; init; }
+}
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
@@ -93,13 +98,19 @@ internal static class ExactValues
         return found;
     }
 
-    /// <summary>White space does not count, because an editor may indent the state.</summary>
+    /// <summary>White space does not count, because an editor may indent the state. Nor does <c>$exact</c> itself.
+    /// </summary>
     private static uint ChecksumAt(ReadOnlySpan<byte> json, int offset)
     {
         Utf8JsonReader reader = StateReader.Open(json[offset..]);
         uint sum = 0;
         do
         {
+            if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 } && reader.ValueSpan.SequenceEqual("$exact"u8))
+            {
+                reader.Skip();
+                continue;
+            }
             sum = BitOperations.Crc32C(sum, (byte)reader.TokenType);
             foreach (byte next in reader.ValueSpan) sum = BitOperations.Crc32C(sum, next);
         }

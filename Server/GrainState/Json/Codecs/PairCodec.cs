@@ -13,6 +13,8 @@ internal sealed class PairCodec<TKey, TValue>(StateCodecs codecs) : Codec(typeof
 
     private Codec Value => field ??= Codecs.OfRoot(typeof(TValue));
 
+    public override bool MayBeNamed => false;
+
     public override bool CanStandFor(Codec declared) => true;
 
     public override void Write(StateWriter writer, object value, Codec declared)

@@ -51,7 +51,7 @@ internal sealed class StateCodecs
             if (type is null || type.ContainsGenericParameters || !type.IsAssignableTo(declared.Type)) return null;
             _byName[name] = codec = Of(type);
         }
-        return codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
+        return codec.MayBeNamed && codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
     }
 
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.

@@ -14,6 +14,14 @@ internal sealed class StateWriter : IReferenceResolver
 
     private readonly Dictionary<object, int> _ids = new(ReferenceEqualityComparer.Instance);
     private readonly List<ExactValue> _exact = [];
+
+    /// <summary>Each <c>$ref</c>, with the offset of itself or of the value that Json.NET has written around it.</summary>
+    private readonly List<(int Id, int Offset)> _references = [];
+
+    /// <summary>The objects that first occur inside a computed member, and whether a stored member has them too.</summary>
+    private readonly Dictionary<object, bool> _inComputed = new(ReferenceEqualityComparer.Instance);
+
+    private bool _mustRepeat;
     private int _depth;
     private object? _unnumbered;
     private Type _root = null!;
@@ -53,14 +61,18 @@ internal sealed class StateWriter : IReferenceResolver
         s_idle = null;
         (writer.Codecs, writer._root) = (codecs, declared);
         writer.CanKeep = state is not null && codecs.Of(state.GetType()).IgnoresOtherMembers;
-        writer.WriteObject(state, codecs.OfRoot(declared));
-        if (writer._exact.Count > 0) ExactValues.Append(writer.Output, writer._exact);
+        do
+        {
+            writer.Clear();
+            writer.WriteObject(state, codecs.OfRoot(declared));
+        }
+        while (writer._mustRepeat);
+        if (writer._exact.Count > 0) writer.AppendExact();
         byte[] json = writer.Output.Written.ToArray();
         if (writer.Output.Capacity > MostKeptBytes) return json;
-        (writer.Output.Length, writer.Codecs) = (0, null!);
-        writer._ids.Clear();
-        writer._exact.Clear();
-        writer.Lists.Clear();
+        writer.Clear();
+        writer._inComputed.Clear();
+        writer.Codecs = null!;
         s_idle = writer;
         return json;
     }
@@ -71,8 +83,19 @@ internal sealed class StateWriter : IReferenceResolver
         else WriteObject(value, declared);
     }
 
+    /// <summary>Whether the value lies in a computed member, and is read from there when a stored member refers to it.
+    /// </summary>
+    public bool IsReadLater(object value) => _inComputed.Count > 0 && _inComputed.GetValueOrDefault(value);
+
     public void WriteObject(object? value, Codec declared)
     {
+        if (IsComputed && value is not null && IsReadLater(value))
+        {
+            IsComputed = false;
+            WriteObject(value, declared);
+            IsComputed = true;
+            return;
+        }
         if (value is null)
         {
             Output.Add("null"u8);
@@ -93,6 +116,7 @@ internal sealed class StateWriter : IReferenceResolver
     {
         if (_ids.TryGetValue(value, out int id))
         {
+            NoteReference(value, id);
             Output.Add("{\"$ref\":"u8);
             Output.AddQuoted(id);
             Output.Add('}');
@@ -102,6 +126,7 @@ internal sealed class StateWriter : IReferenceResolver
         if (!IsAtMember || Member!.HasId)
         {
             _ids.Add(value, _ids.Count + 1);
+            if (IsComputed) _inComputed.TryAdd(value, false);
             Output.Add("\"$id\":"u8);
             Output.AddQuoted(_ids.Count);
             Output.Add(',');
@@ -116,8 +141,10 @@ internal sealed class StateWriter : IReferenceResolver
         // Json.NET gives the value of a computed member no id, but here it does not see the member.
         ReadOnlySpan<byte> noId = "{\"$id\":\"0\","u8;
         _unnumbered = converter is null && IsAtMember && !Member!.HasId && !_ids.ContainsKey(value) ? value : null;
+        int after = _ids.Count;
         ReadOnlySpan<byte> json = Codecs.Json.Write(value, declared, this, converter);
         _unnumbered = null;
+        if (_exact is [.., var kept] && kept.Offset == Output.Length) _exact[^1] = kept with { Ids = (after, _ids.Count) };
         if (json.StartsWith(noId)) Output.Add('{');
         Output.Add(json.StartsWith(noId) ? json[noId.Length..] : json);
     }
@@ -144,7 +171,8 @@ internal sealed class StateWriter : IReferenceResolver
             _unnumbered = null;
             return "0";
         }
-        _ids.TryAdd(value, _ids.Count + 1);
+        if (!_ids.TryAdd(value, _ids.Count + 1)) NoteReference(value, _ids[value]);
+        else if (IsComputed) _inComputed.TryAdd(value, false);
         return _ids[value].ToString(CultureInfo.InvariantCulture);
     }
 
@@ -152,6 +180,33 @@ internal sealed class StateWriter : IReferenceResolver
 
     void IReferenceResolver.AddReference(object context, string reference, object value) =>
         throw new NotSupportedException();
+
+    private void Clear()
+    {
+        (Output.Length, _mustRepeat) = (0, false);
+        _ids.Clear();
+        _exact.Clear();
+        _references.Clear();
+        Lists.Clear();
+    }
+
+    /// <summary>An object that a stored member needs must be written so that it reads back, which takes another pass.
+    /// </summary>
+    private void NoteReference(object value, int id)
+    {
+        _references.Add((id, Output.Length));
+        if (!IsComputed && _inComputed.TryGetValue(value, out bool isStored) && !isStored)
+            _inComputed[value] = _mustRepeat = true;
+    }
+
+    /// <summary>A binary copy would part its value from the objects that it shares with the rest of the state.</summary>
+    private void AppendExact()
+    {
+        if (_exact.RemoveAll(value => value.Kind == ExactKind.Value && _references.Exists(reference =>
+            (reference.Offset == value.Offset) != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last))) > 0)
+            Codecs.Log.Loses($"{_root}", "JSON may not hold all of a value that shares an object with another");
+        if (_exact.Count > 0) ExactValues.Append(Output, _exact);
+    }
 }
 
 /// <summary>Where a list first occurs in the JSON.</summary>

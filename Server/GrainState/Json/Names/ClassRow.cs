@@ -6,8 +6,7 @@ namespace Orleans.Raft.Server;
 /// <param name="Class">The class's alias, or else its full name. It is in the row's key.</param>
 internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
 {
-    /// <summary>Under this id stand the full names of a class with an alias, for the builds from before its rename.
-    /// </summary>
+    /// <summary>The id of a class's own full names. A build from before a rename finds the new name by it.</summary>
     public const int OwnName = int.MinValue;
 
     /// <summary>What the class may have been called before it got its alias. Not stored.</summary>

@@ -1,0 +1,93 @@
+using Newtonsoft.Json;
+using Orleans.Raft.Providers.Tests.Shapes;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>What <c>$exact</c> keeps where it meets constructors, computed members and shared objects.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class ExactValueTests(SharedCluster cluster)
+{
+    private readonly JsonSilo _silo = new(cluster.Silo);
+
+    [Fact]
+    public void A_state_that_only_Json_NET_handles_keeps_its_exact_value() =>
+        Assert.Equal(1.5m, _silo.Copy(new Odd(0) { Value = 1.5m }).Value);
+
+    [Fact]
+    public void A_value_that_shares_an_object_with_another_stays_joined_to_it()
+    {
+        var shared = new Odd(0);
+        Odd[] copy = _silo.Copy(new Box<Odd[]> { Value = [shared, new Odd(0) { Value = 1.5m, Other = shared }] }).Value!;
+        Assert.Same(copy[0], copy[1].Other);
+        Assert.Contains("shares an object", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public void A_value_that_first_occurs_in_a_computed_member_reads_back()
+    {
+        var line = new Priced { Prices = { [new Spot(1)] = 2 }, Tags = { ["a"] = 1 } };
+        Priced copy = _silo.Copy(new Ahead { Lines = [line] }).Lines[0];
+        Assert.Equal((2, 1), (copy.Prices[new Spot(1)], copy.Tags["A"]));
+    }
+
+    [Fact]
+    public void A_collection_keeps_its_comparer_whatever_the_member_begins_with()
+    {
+        Assert.Equal(1, _silo.Copy(new Given(null) { Items = { ["a"] = 1 } }).Items["A"]);
+        Assert.Equal(2, _silo.Copy(new Priced { Tags = new() { ["a"] = 1, ["A"] = 2 } }).Tags.Count);
+    }
+
+    [Fact]
+    public void Stored_text_cannot_choose_a_class_through_a_pair()
+    {
+        string pair = $"System.Collections.Generic.KeyValuePair`2[[{typeof(Unlisted).AssemblyQualifiedName}],[System.Int32]]";
+        string json = JsonConvert.SerializeObject(
+            new { Value = new Dictionary<string, object> { ["$type"] = pair, ["Key"] = new(), ["Value"] = 1 } });
+        Exception? ours = Record.Exception(() => _silo.Read<Box<object>>(json));
+        Assert.Equal(Record.Exception(() => _silo.ReadOld<Box<object>>(json))?.GetType(), ours?.GetType());
+    }
+
+    public sealed class Unlisted;
+
+    /// <summary>Its constructor has a parameter that matches no member.</summary>
+    [GenerateSerializer]
+    public sealed class Odd
+    {
+        public Odd(int unrelated) => _ = unrelated;
+
+        [Id(0)]
+        public object? Value { get; set; }
+
+        [Id(1)]
+        public Odd? Other { get; set; }
+    }
+
+    [GenerateSerializer]
+    public sealed record Spot(int Row);
+
+    [GenerateSerializer]
+    public sealed class Priced
+    {
+        [Id(0)]
+        public Dictionary<Spot, int> Prices { get; set; } = [];
+
+        [Id(1)]
+        public Dictionary<string, int> Tags { get; set; } = new(StringComparer.OrdinalIgnoreCase);
+    }
+
+    [GenerateSerializer]
+    public sealed class Ahead
+    {
+        public Priced? First => Lines.FirstOrDefault();
+
+        [Id(0)]
+        public List<Priced> Lines { get; set; } = [];
+    }
+
+    [GenerateSerializer]
+    public sealed class Given(Dictionary<string, int>? items)
+    {
+        [Id(0)]
+        public Dictionary<string, int> Items { get; set; } = items ?? new(StringComparer.OrdinalIgnoreCase);
+    }
+}
