@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -10,7 +11,8 @@ namespace Orleans.Raft.Server;
 /// A writer first notes its kind's class, and then looks for indexes. A silo first adds its index, and then looks for
 /// kinds. So at least one of the two sees the other.
 /// </remarks>
-internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime lifetime)
+internal sealed partial class IndexRegistrar(
+    SiloStates states, IHostApplicationLifetime lifetime, ILogger<IndexRegistrar> logger)
 {
     /// <summary>An application can make up a name for each state.</summary>
     private const int MostKinds = 10_000;
@@ -54,6 +56,22 @@ internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime
     /// <summary>Whether a class without rules needs no <see cref="PrepareWriteAsync"/> any more.</summary>
     public bool IsPrepared(Type stateClass, StateKind kind) =>
         _kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully;
+
+    /// <summary>Logs the end of a build.</summary>
+    /// <param name="index">As it is after a page.</param>
+    public void Report(StoredIndex? index)
+    {
+        if (index?.Stage == IndexStage.Ready) LogBuilt(logger, index.Shape.Name, index.Visited);
+        if (index?.Stage == IndexStage.Failed)
+            LogProblems(logger, index.Shape.Name, index.ProblemCount, string.Join(' ', index.Problems));
+    }
+
+    [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
+    private static partial void LogBuilt(ILogger logger, string index, long count);
+
+    [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met problems "
+        + "({Count}). Fix them, and rebuild it. {Problems}")]
+    private static partial void LogProblems(ILogger logger, string index, long count, string problems);
 
     private async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
         Func<Type, T, Task> start, CancellationToken token)
@@ -116,6 +134,6 @@ internal sealed class IndexRegistrar(SiloStates states, IHostApplicationLifetime
         while ((await Rows.Catalog.KeepUpAsync(default)).Find(shape) is { Stage: IndexStage.Building } index
             && (index.After == "" || (shape.IsUnique && !lifetime.ApplicationStarted.IsCancellationRequested))
             && await states.HasAllAsync(default) && await states.FindKeeperAsync(index, default) is { } keeper)
-            await keeper.BuildPageAsync(default);
+            Report(await keeper.BuildPageAsync(default));
     }
 }

@@ -84,7 +84,12 @@ internal sealed class QueryValues(
         string names = sample is Enum ? $" ({string.Join(", ", Enum.GetNames(sample.GetType()).Take(20))})" : "";
         throw new ArgumentException($"The index '{shape.Name}' holds values of the type {sample.GetType().Name}{names}"
             + $"{(position > 0 ? $" as item {position + 1}" : "")}, "
-            + $"and the query's {kind.ToString().ToLowerInvariant()} is not one.");
+            + $"and the query's {kind.ToString().ToLowerInvariant()} is not one." + (!parsesText ? "" : sample switch
+            {
+                string => " Put text between double quotes, as in JSON.",
+                DateTime or DateTimeOffset or DateOnly => " Write a date as 2027-01-31 or 2027-01-31T12:00:00Z.",
+                _ => "",
+            }));
     }
 
     /// <summary>

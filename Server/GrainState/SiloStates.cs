@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -31,7 +30,7 @@ internal sealed class SiloStates(
     public ClassNames Names => field ??= new(this, services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
 
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
-        new IndexRegistrar(this, services.GetRequiredService<IHostApplicationLifetime>()));
+        ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
     public UnfinishedMoves Moves => field ??= new(this);
 

@@ -56,7 +56,7 @@ internal sealed partial class KeyMoveJob(SiloStates states, ILogger<KeyMoveJob> 
 }
 
 /// <summary>Registers this silo's indexes, and builds them.</summary>
-internal sealed partial class IndexJob(SiloStates states, ILogger<IndexJob> logger) : StateJob("indexes", states)
+internal sealed class IndexJob(SiloStates states) : StateJob("indexes", states)
 {
     public override async Task RunAsync(CancellationToken token)
     {
@@ -73,18 +73,6 @@ internal sealed partial class IndexJob(SiloStates states, ILogger<IndexJob> logg
     {
         while ((await Rows.Catalog.KeepUpAsync(token)).Find(id) is { Stage: IndexStage.Building } index
             && await States.FindKeeperAsync(index, token) is { } keeper)
-        {
-            StoredIndex? built = await keeper.BuildPageAsync(token);
-            if (built?.Stage == IndexStage.Ready) LogBuilt(logger, built.Shape.Name, built.Visited);
-            if (built?.Stage == IndexStage.Failed)
-                LogProblems(logger, built.Shape.Name, built.ProblemCount, string.Join(' ', built.Problems));
-        }
+            States.Indexes.Report(await keeper.BuildPageAsync(token));
     }
-
-    [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
-    private static partial void LogBuilt(ILogger logger, string index, long count);
-
-    [LoggerMessage(433, LogLevel.Error, "The index '{Index}' answers no query, because its build has met problems "
-        + "({Count}). Fix them, and rebuild it. {Problems}")]
-    private static partial void LogProblems(ILogger logger, string index, long count, string problems);
 }

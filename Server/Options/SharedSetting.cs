@@ -26,6 +26,9 @@ internal sealed record SharedSetting(string Key)
     /// </summary>
     public bool IsForAnyStore { get; init; }
 
+    /// <summary>What a number counts, for messages; null if the key says it.</summary>
+    public string? Unit { get; init; }
+
     public string? RangeRule => Range is var (least, most) ? $"a number from {least} to {most}" : null;
 
     public object? ValueIn(OrleansRaftSiloOptions options) => _property.GetValue(options);
@@ -37,7 +40,8 @@ internal sealed record SharedSetting(string Key)
         (object? value, string rule) = type == typeof(bool)
             ? (bool.TryParse(text, out bool flag) ? flag : null, "true or false")
             : type == typeof(int)
-            ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null, "a whole number")
+            ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null,
+                Unit is null ? "a whole number" : $"a whole number of {Unit}")
             : type == typeof(StoreEngine) ? (OrleansRaftSiloOptions.FindEngine(text), OrleansRaftSiloOptions.EngineRule)
             : ((object?)text, "");
         if (value is null) return rule;

@@ -38,7 +38,7 @@ internal static class SharedSettings
         Flag("KeepFormats", store => store.KeepFormats = true) with { IsForAnyStore = true },
         Number("KeepFormatsFor", 0, Largest, (store, seconds) =>
             store.Controller = store.Controller with { KeepFormatsFor = TimeSpan.FromSeconds(seconds) })
-            with { IsForAnyStore = true },
+            with { IsForAnyStore = true, Unit = "seconds" },
         Number("MemoryLimit", 16, int.MaxValue, (store, mebibytes) =>
             store.Replica = store.Replica with { MemoryLimitBytes = (long)mebibytes << 20 }),
         Number("LogSegment", 1, 1024, (store, mebibytes) => store.LogSegmentBytes = mebibytes << 20),

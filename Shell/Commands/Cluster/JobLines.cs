@@ -12,7 +12,8 @@ internal static class JobLines
         group job by job.Name into silos
         orderby silos.Key
         let worst = silos.MaxBy(job => (job.IsFailing, job.LastErrorAt))!
-        select $"job {Fields.Of(silos.Key)} state={(worst.IsFailing ? "failing" : "ok")} "
+        let state = worst.IsFailing ? "failing" : silos.All(job => job.LastSuccess is null) ? "waiting" : "ok"
+        select $"job {Fields.Of(silos.Key)} state={state} "
             + $"last_success={Format(silos.Max(job => job.LastSuccess))}" + (worst.LastError is null ? ""
                 : $" last_error_at={Format(worst.LastErrorAt)} silo={Fields.Of(worst.Silo)} "
                 + $"last_error={Fields.Of(worst.LastError)}");

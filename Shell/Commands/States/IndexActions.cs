@@ -74,7 +74,7 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         return found.DistinctBy(one => (one.Service, one.Index.Shape.Class)).Count() == 1
             ? [.. found.GroupBy(one => one.Index.Shape).Select(same => same.Last())]
             : throw new ShellException("BadArgument", found.Count == 0
-                ? "there is no such index; state indexes lists them"
+                ? $"there is no such index{(type is null ? "" : $" of the class '{type}'")}; state indexes lists them"
                 : "several indexes have this name; name the CLASS or --service");
     }
 

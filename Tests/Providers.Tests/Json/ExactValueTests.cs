@@ -47,6 +47,15 @@ public sealed class ExactValueTests(SharedCluster cluster)
         Assert.Equal(Record.Exception(() => _silo.ReadOld<Box<object>>(json))?.GetType(), ours?.GetType());
     }
 
+    [Fact]
+    public void Keys_whose_binary_copy_cannot_be_read_are_an_error_and_do_not_become_strings()
+    {
+        string json = _silo.Write(new Box<Dictionary<object, int>> { Value = new() { [new Spot(1)] = 2 } });
+        string damaged = json[..(json.LastIndexOf(",\"", StringComparison.Ordinal) + 2)] + "////\"]]}";
+        Assert.NotEqual(json, damaged);
+        Assert.Throws<InvalidDataException>(() => _silo.Read<Box<Dictionary<object, int>>>(damaged));
+    }
+
     public sealed class Unlisted;
 
     /// <summary>Its constructor has a parameter that matches no member.</summary>

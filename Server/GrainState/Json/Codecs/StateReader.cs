@@ -124,8 +124,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (_exact is not null) (_lists ??= [])[head.Start] = collection;
     }
 
-    /// <summary>Null if the entry cannot be used, for example because its class is gone. The JSON then
-    /// counts.</summary>
+    /// <summary>Null if the entry cannot be used, for example because its class was renamed. The JSON then
+    /// counts, if that names the value's class.</summary>
+    /// <exception cref="InvalidDataException">The JSON alone would give other keys or another type.</exception>
     public object? ValueOf(ExactValue exact, Codec declared)
     {
         if (exact.Kind == ExactKind.Same) return _lists?.GetValueOrDefault(exact.SameAs);
@@ -133,7 +134,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         {
             return codecs.Binary.Read(exact.Data);
         }
-        catch (InvalidDataException failure)
+        catch (InvalidDataException failure) when (
+            exact.Kind == ExactKind.Value && stored.Span[exact.Offset..].StartsWith("{\"$"u8))
         {
             codecs.Log.Loses($"{declared.Type}", failure.Message.TrimEnd('.'));
             return null;

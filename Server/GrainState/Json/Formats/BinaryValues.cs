@@ -48,7 +48,8 @@ internal sealed class BinaryValues(Serializer serializer)
         catch (Exception failure)
         {
             throw new InvalidDataException(
-                $"A value of the state that is kept in Orleans' binary format cannot be read. {failure.Message}");
+                "A value of the state that is kept in Orleans' binary format cannot be read, perhaps because its class was "
+                + $"renamed. The stored state is unchanged. {failure.Message}");
         }
     }
 }
