@@ -89,6 +89,7 @@ internal sealed class RocksRowEngine : IRowEngine
     public ValueTask DisposeAsync()
     {
         _timer.Dispose();
+        foreach (Workers workers in new[] { _readers, _background, _writer }) workers.Release();
         lock (_lock)
         {
             _database.BeginClosing();

@@ -17,10 +17,10 @@ internal sealed class StateRows
 
     /// <param name="service">As a part of a key.</param>
     /// <param name="isUpgraded">Whether every silo knows the keys of 0.3.0.</param>
-    /// <param name="runtime">Null for that of the system.</param>
-    public StateRows(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded, ProviderRuntime? runtime = null)
+    /// <param name="records">Null for one with the system's runtime.</param>
+    public StateRows(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded, RecordStore? records = null)
     {
-        (Store, Service, Records) = (store, service, new RecordStore(store, runtime));
+        (Store, Service, Records) = (store, service, records ?? new RecordStore(store));
         Layout = new StateLayout(store, service, isUpgraded, Runtime);
         Catalog = new IndexCatalogRow(store, service, Runtime);
         _planner = new StatePlanner(store, Records);

@@ -19,7 +19,10 @@ internal sealed class SiloStates(
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
-        new StateRows(services.GetStore(), _service, IsUpgradedAsync, Runtime) { HaveArrived = HaveArrivedAsync });
+        new StateRows(services.GetStore(), _service, IsUpgradedAsync, services.GetRequiredService<RecordStore>())
+        {
+            HaveArrived = HaveArrivedAsync,
+        });
 
     public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 

@@ -16,19 +16,24 @@ public sealed class FileShortageTests : IDisposable
     [LinuxFact("prlimit")]
     public async Task The_store_resumes_after_its_engine_and_its_log_could_open_no_file()
     {
-        using var store = ShellProcess.Start(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
+        ProcessStartInfo start = ProgramFiles.Command(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
             ["--data", _directory, "--nodes", "1", "--groups", "1"]);
+        // .NET ends the process if its thread pool cannot start a thread.
+        start.Environment["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "2";
+        start.Environment["DOTNET_ThreadPool_ForceMaxWorkerThreads"] = "2";
+        start.Environment["DOTNET_ThreadPool_ThreadsToKeepAlive"] = "2";
+        using var store = ShellProcess.Start(start, logFile: null);
         string value = new('x', 900_000);
         int keys = 0;
         // The runtime loads what it needs for writes, checkpoints and errors.
         while (keys < 50) Assert.Equal("OK", await PutAsync());
         Assert.StartsWith("ERR", await AskAsync("split \"\""));
 
-        await LimitAsync(store.Id, "3:");
+        await LimitAsync(store, "3:");
         // The log's next segment and RocksDB's next file are both needed within so many bytes.
         while (await PutAsync() == "OK" && keys < 250) { }
         Assert.True(keys < 250, "The store needed no file.");
-        await LimitAsync(store.Id, "1024:");
+        await LimitAsync(store, "1024:");
 
         using var deadline = new CancellationTokenSource(Deadline);
         while (await PutAsync() is not "OK" and var answer)
@@ -43,10 +48,10 @@ public sealed class FileShortageTests : IDisposable
             await store.SendAsync(command) ? await store.ReadLineAsync(Deadline) : store.Errors;
     }
 
-    private static async Task LimitAsync(int process, string limit)
+    private static async Task LimitAsync(ShellProcess store, string limit)
     {
-        using Process prlimit = Process.Start("prlimit", ["--pid", $"{process}", $"--nofile={limit}"]);
+        using Process prlimit = Process.Start("prlimit", ["--pid", $"{store.Id}", $"--nofile={limit}"]);
         await prlimit.WaitForExitAsync();
-        Assert.Equal(0, prlimit.ExitCode);
+        Assert.True(prlimit.ExitCode == 0, $"The store has ended. {store.Errors}");
     }
 }

@@ -90,7 +90,8 @@ public sealed class SelfRepairTests
         Assert.All(left, text => Assert.Matches("^g0, .*would lose the majority", text));
         stage.Cluster.RunFor(Seconds(120));
         stage.Cluster.StartNode(Node(2));
-        stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(2)) && stage.IsWhole, Seconds(70), "all is whole");
+        // If the restarted node becomes the controller, it has not heard of the other's stop, and waits ten minutes.
+        stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(2)) && stage.IsWhole, Seconds(670), "all is whole");
         stage.RequireData();
     }
 

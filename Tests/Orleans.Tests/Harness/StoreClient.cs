@@ -25,7 +25,8 @@ internal sealed class StoreClient : IAsyncDisposable
         {
             findGateways(client);
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
-            client.AddOrleansRaftClient(options => options.Client = RaftTestCluster.Patient);
+            client.AddOrleansRaftClient(options =>
+                (options.Client, options.StatusTimeout) = (RaftTestCluster.Patient, RaftTestCluster.Patient.Timeout / 3));
         });
         IHost host = builder.Build();
         await host.StartAsync();

@@ -40,6 +40,8 @@ internal sealed partial class InvariantChecker
     /// way.</summary>
     public bool IsWhole => Present.All(group => group.Descriptor is { } descriptor
         && descriptor.Replicas.All(replica => replica.Role is ReplicaRole.Voter or ReplicaRole.Learner
+            // A group that has just split off names the nodes of its parent, even one that is gone.
+            && cluster.AllNames.Contains(replica.Node)
             && !(group.Replicas.GetValueOrDefault((replica.Id, replica.Node))?.IsRetired ?? false))
         && descriptor.Replicas.Count(replica => replica.Role == ReplicaRole.Voter) >= 3);
 

@@ -35,7 +35,10 @@ internal sealed class StateWorld : IExpiryRules
         var runtime = new ProviderRuntime(cluster.Time, cluster.Scheduler, random.NextInt64) { Faults = faults };
         int[][] guards = [.. Addresses.Select(address => address.Bucket).Distinct().Chunk(2)];
         Silos = [.. Enumerable.Range(0, 3).Select(_ => new SimulatedSilo(processes.Start(), client =>
-            new StateRows(client, Service, () => Task.FromResult(IsUpgraded), runtime) { Catalog = { GuardWrites = guards } }))];
+            new StateRows(client, Service, () => Task.FromResult(IsUpgraded), new(client, runtime))
+            {
+                Catalog = { GuardWrites = guards },
+            }))];
         Grains = [.. Addresses.Select(address => new SimulatedGrain(this, address, new Random(random.Next())))];
     }
 
