@@ -30,7 +30,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     /// <exception cref="InvalidOperationException">The index has been dropped, or its build has failed.</exception>
     public async Task<QueryPage<FoundState<T>>?> AnswerAsync(QueryStep step, CancellationToken token)
     {
-        for (StoredIndex? index = rows.Catalog.Known.Find(shape); ;)
+        // Another silo may have found the rows in a kind that has joined the index since this one looked.
+        for (StoredIndex? index = step.Rows is null ? rows.Catalog.Known.Find(shape) : null; ;)
         {
             if (index is not { Stage: IndexStage.Ready })
                 index = RequireReady((await rows.Catalog.ReadAsync(token)).Find(shape));
