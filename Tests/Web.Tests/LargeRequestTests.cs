@@ -100,11 +100,19 @@ public sealed class LargeRequestTests(EmbeddedSite site) : IClassFixture<Embedde
         {
             int[] statuses = await Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
             {
-                using HttpResponseMessage response = await api.OpenAsync(request, body is null
-                    ? null
-                    : new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } });
-                await response.Content.CopyToAsync(Stream.Null);
-                return (int)response.StatusCode;
+                try
+                {
+                    using HttpResponseMessage response = await api.OpenAsync(request, body is null
+                        ? null
+                        : new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } });
+                    await response.Content.CopyToAsync(Stream.Null);
+                    return (int)response.StatusCode;
+                }
+                catch (HttpRequestException closed) when (closed.InnerException is IOException)
+                {
+                    // The server closes the connection of a caller that is too slow while others wait.
+                    return 503;
+                }
             }));
             Assert.Empty(statuses.Except([status, 503, 504]));
             return statuses.Contains(status);

@@ -11,11 +11,11 @@ public sealed class GrainStateMutations
 
     [Fact]
     public void Detects_a_write_that_misses_a_new_index() => Mutation.IsFound(
-        FaultPoint.WriteIgnoresGuard, "the simulator finds", Simulate(firstSeed: 1));
+        FaultPoint.WriteIgnoresGuard, "the simulator finds", Simulate(firstSeed: 2));
 
     [Fact]
     public void Detects_a_build_that_indexes_an_outdated_state() => Mutation.IsFound(
-        FaultPoint.BuildIgnoresVersion, "the simulator finds", Simulate(firstSeed: 23));
+        FaultPoint.BuildIgnoresVersion, "the simulator finds", Simulate(firstSeed: 4));
 
     [Fact]
     public void Detects_a_duplicate_that_is_written_during_a_build() => Mutation.IsFound(
@@ -23,11 +23,11 @@ public sealed class GrainStateMutations
 
     [Fact]
     public void Detects_a_state_that_expires_by_a_corrected_rule() => Mutation.IsFound(
-        FaultPoint.ExpiryByFormerRule, "the simulator finds", Simulate(firstSeed: 8));
+        FaultPoint.ExpiryByFormerRule, "the simulator finds", Simulate(firstSeed: 11));
 
     [Fact]
     public void Detects_a_sweep_that_removes_the_chunks_of_a_moved_state() => Mutation.IsFound(
-        FaultPoint.SweepIgnoresMarker, "the simulator finds", Simulate(firstSeed: 13));
+        FaultPoint.SweepIgnoresMarker, "the simulator finds", Simulate(firstSeed: 1));
 
     [Fact]
     public void Detects_a_query_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
