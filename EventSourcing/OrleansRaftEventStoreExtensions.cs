@@ -35,7 +35,7 @@ public static class OrleansRaftEventStoreExtensions
         builder.AddStateStorageBasedLogConsistencyProvider(name);
         builder.Services.AddKeyedSingleton<ILogViewAdaptorFactory>(name, (services, _) => new EventStore(
             services.GetStore(), new GrainKeys("events", services.GetCluster().ServiceId, name),
-            services.GetOptionsByName<OrleansRaftEventStoreOptions>(name)));
+            services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>()));
         return builder;
     }
 

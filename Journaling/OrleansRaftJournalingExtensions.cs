@@ -32,7 +32,7 @@ public static class OrleansRaftJournalingExtensions
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
-            services.GetRequiredService<IClusterMembershipService>()));
+            services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>()));
     }
 
     /// <summary>

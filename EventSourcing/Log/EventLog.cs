@@ -9,11 +9,11 @@ namespace Orleans.Raft.EventSourcing;
 /// the same however long the log is. Writes must not overlap.
 /// </summary>
 /// <param name="prefix">The start of all keys of the grain.</param>
-internal sealed class EventLog(IKeyValueStore store, string prefix)
+internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRuntime? runtime = null)
 {
-    private readonly RecordStore _records = new(store);
+    private readonly RecordStore _records = new(store, runtime);
     private readonly byte[] _headKey = ProviderKeys.Encode(prefix + "head");
-    private (Guid Writer, long Number) _write = (Guid.NewGuid(), 0);
+    private (Guid Writer, long Number) _write = ((runtime ?? ProviderRuntime.System).NewId(), 0);
     private RecordVersion _version;
 
     public LogHead Head { get; private set; } = LogHead.Empty;

@@ -8,7 +8,8 @@ using Orleans.Storage;
 namespace Orleans.Raft.EventSourcing;
 
 /// <summary>Gives each activation of a <c>JournaledGrain</c> its log.</summary>
-internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRaftEventStoreOptions options)
+internal sealed class EventStore(
+    IKeyValueStore store, GrainKeys keys, OrleansRaftEventStoreOptions options, ProviderRuntime runtime)
     : ILogViewAdaptorFactory
 {
     public bool UsesStorageProvider => false;
@@ -17,6 +18,6 @@ internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRa
         ILogViewAdaptorHost<TLogView, TLogEntry> hostGrain, TLogView initialState, string grainTypeName,
         IGrainStorage? grainStorage, ILogConsistencyProtocolServices services)
         where TLogView : class, new() where TLogEntry : class => new LogView<TLogView, TLogEntry>(
-        hostGrain, initialState, services, new EventLog(store, ProviderKeys.Describe(keys.Of(services.GrainId))),
-            options);
+        hostGrain, initialState, services,
+        new EventLog(store, ProviderKeys.Describe(keys.Of(services.GrainId)), runtime), options);
 }

@@ -35,4 +35,12 @@ internal sealed record ProviderRuntime(TimeProvider Time, TaskScheduler Schedule
     /// <inheritdoc cref="Start(Func{Task})"/>
     public Task<T> Start<T>(Func<Task<T>> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.DenyChildAttach, Scheduler).Unwrap();
+
+    /// <summary>Makes a call for each item on <see cref="Scheduler"/>, and keeps so many under way.</summary>
+#pragma warning disable RS0030 // It gets this scheduler.
+    public Task ForEachAsync<T>(IEnumerable<T> items, int atOnce, Func<T, Task> call, CancellationToken token) =>
+        Parallel.ForEachAsync(items,
+            new ParallelOptions { MaxDegreeOfParallelism = atOnce, TaskScheduler = Scheduler, CancellationToken = token },
+            async (item, _) => await call(item));
+#pragma warning restore RS0030
 }

@@ -40,7 +40,7 @@ internal sealed class CatalogEntry(IKeyValueStore store, RecordStore records, by
                 || added.Any(property => row.Properties.GetValueOrDefault(property.Key) != property.Value);
             if (!changes) return metadata;
             foreach ((string name, string value) in added) row.Properties[name] = value;
-            long stamp = Random.Shared.NextInt64();
+            long stamp = records.Runtime.NextRandom();
             if ((await records.WriteAsync(key, row.Encode(), new(version, HasChunks: false), token, stamp)).Applied)
                 return row.Describe(stamp);
         }

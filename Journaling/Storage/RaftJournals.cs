@@ -8,16 +8,17 @@ namespace Orleans.Raft.Journaling;
 /// <summary>All journals of one provider.</summary>
 /// <param name="formatKey">The format that this silo writes.</param>
 internal sealed class RaftJournals(
-    IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership)
+    IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership,
+    ProviderRuntime? runtime = null)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
     public IJournalStorage CreateStorage(JournalId journalId)
     {
         if (journalId.IsDefault) throw new ArgumentException("A journal needs an id.", nameof(journalId));
         bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
-        var journal = new RaftJournal(store, new RecordStore(store) { AwaitsOutcomes = hasJobs }, keys,
+        var journal = new RaftJournal(store, new RecordStore(store, runtime) { AwaitsOutcomes = hasJobs }, keys,
             journalId, formatKey);
-        return hasJobs ? new WaitingJournal(journal) : journal;
+        return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System) : journal;
     }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Journaling;
 /// jobs until their silo is restarted.
 /// </summary>
 /// <param name="journal">Must find out by itself whether a write without an answer was applied.</param>
-internal sealed class WaitingJournal(IJournalStorage journal) : IJournalStorage
+internal sealed class WaitingJournal(IJournalStorage journal, ProviderRuntime runtime) : IJournalStorage
 {
     public bool IsCompactionRequested => journal.IsCompactionRequested;
 
@@ -38,14 +38,14 @@ internal sealed class WaitingJournal(IJournalStorage journal) : IJournalStorage
     public ValueTask DeleteAsync(CancellationToken cancellationToken) =>
         RepeatAsync(() => journal.DeleteAsync(cancellationToken), cancellationToken);
 
-    private static async ValueTask RepeatAsync(Func<ValueTask> call, CancellationToken token) =>
+    private async ValueTask RepeatAsync(Func<ValueTask> call, CancellationToken token) =>
         await RepeatAsync(async () =>
     {
         await call();
         return true;
     }, token);
 
-    private static async ValueTask<T> RepeatAsync<T>(Func<ValueTask<T>> call, CancellationToken token)
+    private async ValueTask<T> RepeatAsync<T>(Func<ValueTask<T>> call, CancellationToken token)
     {
         while (true)
         {
@@ -55,7 +55,7 @@ internal sealed class WaitingJournal(IJournalStorage journal) : IJournalStorage
             }
             catch (UnavailableException)
             {
-                await Task.Delay(RecordStore.RetryPause, token);
+                await runtime.DelayAsync(RecordStore.RetryPause, token);
             }
         }
     }

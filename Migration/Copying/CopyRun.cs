@@ -46,9 +46,8 @@ internal sealed class CopyRun(
         return _report;
     }
 
-    private Task VisitAsync(StatePage page, bool writes, CancellationToken token) => Parallel.ForEachAsync(page.States,
-        new ParallelOptions { MaxDegreeOfParallelism = options.Parallelism, CancellationToken = token },
-        async (listed, _) =>
+    private Task VisitAsync(StatePage page, bool writes, CancellationToken token) =>
+        pairs.Runtime.ForEachAsync(page.States, options.Parallelism, async listed =>
         {
             if (OwnersOf(listed) is not { } owners)
             {
@@ -57,7 +56,7 @@ internal sealed class CopyRun(
             }
             foreach ((KnownState state, GrainId grain) in owners)
                 if (state.Declared.Provider == provider) await VisitAsync(listed, state, grain, writes, token);
-        });
+        }, token);
 
     /// <returns>Null if they are not known.</returns>
     private (KnownState State, GrainId Grain)[]? OwnersOf(ListedState listed)

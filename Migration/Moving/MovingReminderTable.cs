@@ -19,8 +19,9 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     private readonly GrainKeys _keys = new("reminders", services.GetCluster().ServiceId);
     private readonly GrainKeys _markers = new("moves", services.GetCluster().ServiceId, "Default", "reminders");
 
-    private RaftReminderTable Own =>
-        field ??= new(new(services.GetStore), _keys, services.GetRequiredService<ProviderRuntime>());
+    private ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
+
+    private RaftReminderTable Own => field ??= new(new(services.GetStore), _keys, Runtime);
 
     public Task StartAsync(CancellationToken cancellationToken = default) => other.StartAsync(cancellationToken);
 
@@ -64,7 +65,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
             cancellationToken);
     }
 
-    public Task TestOnlyClearTable() => Task.WhenAll(other.TestOnlyClearTable(), Own.TestOnlyClearTable());
+    public Task TestOnlyClearTable() => Together.AllAsync([other.TestOnlyClearTable(), Own.TestOnlyClearTable()]);
 
     /// <summary>Copies all reminders in the direction of the move, and returns their number.</summary>
     /// <param name="writes">If false, only counts.</param>
@@ -80,9 +81,9 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
                 stages.Direction == MoveDirection.Out ? (await Own.ReadRows(begin, end, token)).Reminders : theirs;
             count += own.Count;
             if (!writes || stages.Direction == MoveDirection.In) continue;
-            await Parallel.ForEachAsync(
+            await Runtime.ForEachAsync(
                 own.Concat(theirs).Select(entry => (entry.GrainId, entry.ReminderName)).Distinct(),
-                token, async (id, _) => await ExportAsync(id.GrainId, id.ReminderName, token));
+                Environment.ProcessorCount, id => ExportAsync(id.GrainId, id.ReminderName, token), token);
         }
         return count;
     }
@@ -125,8 +126,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     }
 
     private Task ImportAsync(IEnumerable<ReminderEntry> entries, CancellationToken token) =>
-        Parallel.ForEachAsync(entries, new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = token },
-            async (entry, _) => await ImportAsync(entry.GrainId, entry.ReminderName, entry, token));
+        Runtime.ForEachAsync(entries, atOnce: 64, entry => ImportAsync(entry.GrainId, entry.ReminderName, entry, token), token);
 
     private async Task ImportAsync(GrainId grain, string name, ReminderEntry? entry, CancellationToken token)
     {

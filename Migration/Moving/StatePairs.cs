@@ -25,6 +25,8 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
 
     private const int MostAttempts = 10;
 
+    public ProviderRuntime Runtime => states.Runtime;
+
     public async Task<bool> HasRowAsync(StateRecord state, CancellationToken token) =>
         await states.ReadAsync(state, token) is not null;
 

@@ -20,7 +20,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     // Invariant: a stream that is not in this set has nothing undelivered, and no cached rows.
     private readonly HashSet<OpenStream> _busy = [];
     private readonly HashSet<OpenStream> _untold = [];
-    private readonly Signal _news = new();
+    private readonly Signal _news = new(queue.Runtime.Time);
     private readonly SemaphoreSlim _loads = new(4);
     private OpenStream[] _told = [];
 

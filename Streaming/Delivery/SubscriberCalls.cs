@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
@@ -21,6 +20,8 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     private long _refusedSince;
     private int _refusals;
 
+    private ProviderRuntime Runtime => cache.Queue.Runtime;
+
     public int BatchEvents { get; private set; } = 4;
 
     /// <summary>Makes one call. If it throws, the agent waits and calls this again with the same offer.</summary>
@@ -32,7 +33,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         call.Request.SetArgument(2, batch);
         bool asks = cursor.MustAsk;
         cursor.MustAsk = false;
-        long began = Stopwatch.GetTimestamp();
+        long began = Runtime.Time.GetTimestamp();
         try
         {
             if (batch.Count > 0) SetContext(offer.Row!.Content.Context);
@@ -50,7 +51,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         if (cursor.IsTurnedDown = call.Result is not null) return;
         offer.IsAccepted = true;
         cursor.Advance(end);
-        if (Stopwatch.GetElapsedTime(began) > CallTime) BatchEvents = Math.Max(1, BatchEvents / 2);
+        if (Runtime.Time.GetElapsedTime(began) > CallTime) BatchEvents = Math.Max(1, BatchEvents / 2);
         else if (batch.Count >= BatchEvents) BatchEvents = Math.Min(MostBatchEvents, BatchEvents * 2);
     }
 
@@ -98,17 +99,17 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     {
         if (_failingSince is null)
             StreamLog.NotDelivered(cache.Queue.Logger, subscriber, cursor.Stream.Name, failure.Message);
-        _failingSince ??= Stopwatch.GetTimestamp();
+        _failingSince ??= Runtime.Time.GetTimestamp();
         // This exception makes the agent end the subscription. A client gets the time to find another gateway first,
         // and a grain throws it only because a client that it has called is gone.
         if (failure is ClientNotAvailableException
-            && (!subscriber.IsClient() || Stopwatch.GetElapsedTime(_failingSince.Value) < cache.ClientTimeout))
+            && (!subscriber.IsClient() || Runtime.Time.GetElapsedTime(_failingSince.Value) < cache.ClientTimeout))
             throw new TimeoutException(failure.Message, failure);
         if (IsOutage(failure) || batch.Count == 0) return;
         if (_singlyUntil.IsBefore(end)) _singlyUntil = end;
         if (batch.Count > 1) return;
-        if (_refusals++ == 0) _refusedSince = Stopwatch.GetTimestamp();
-        if (_refusals < LeastRefusals || Stopwatch.GetElapsedTime(_refusedSince) < cache.Queue.Options.DeadLetterAfter)
+        if (_refusals++ == 0) _refusedSince = Runtime.Time.GetTimestamp();
+        if (_refusals < LeastRefusals || Runtime.Time.GetElapsedTime(_refusedSince) < cache.Queue.Options.DeadLetterAfter)
             return;
 
         (EventPosition position, byte[] refused) = batch.First;

@@ -25,7 +25,7 @@ internal sealed class Outbox : IOutbox
         grain.Deactivated.ContinueWith(_ =>
         {
             if (outbox._staged.Count > 0) StreamLog.LeftStaged(publisher.Logger, grain.GrainId, outbox._staged.Count);
-        }, TaskScheduler.Default).Ignore();
+        }, publisher.Runtime.Scheduler).Ignore();
         return outbox;
     }
 

@@ -21,6 +21,8 @@ internal sealed class Publisher(IServiceProvider services, string provider)
     private readonly Lock _lock = new();
     private Task<Queues>? _queues;
 
+    public ProviderRuntime Runtime { get; } = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+
     public string Provider => provider;
 
     public IKeyValueStore Store => _store.Value;
@@ -38,7 +40,7 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         // Not on the scheduler of the first caller, a grain that may be deactivated meanwhile.
         lock (_lock) return _queues is { IsFaulted: false, IsCanceled: false }
             ? _queues
-            : _queues = Task.Run(LoadAsync);
+            : _queues = Runtime.Start(LoadAsync);
     }
 
     public EventRow Serialize<T>(StreamId stream, IEnumerable<T> events, Dictionary<string, object>? context)
@@ -46,7 +48,7 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         if (stream.FullKey.Length is 0 or > MostStreamIdBytes)
             throw new ArgumentException($"The stream's id has {stream.FullKey.Length} bytes; it must have 1 to "
                 + $"{MostStreamIdBytes}. Nothing was published.", nameof(stream));
-        return new EventRow(stream.ToName(), DateTimeOffset.UtcNow,
+        return new EventRow(stream.ToName(), Runtime.Now,
             context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
             [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);
     }
@@ -70,7 +72,7 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         try
         {
             await PublishAsync(
-                new EventRow(stream, DateTimeOffset.UtcNow, Context: [], Events: []) { AsksAll = asksAll });
+                new EventRow(stream, Runtime.Now, Context: [], Events: []) { AsksAll = asksAll });
         }
         catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException)
         {

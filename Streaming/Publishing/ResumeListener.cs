@@ -19,7 +19,7 @@ internal sealed class ResumeListener(ILogger inner, Publisher publisher) : ILogg
         // Orleans logs the token twice, the second time among other values.
         if (state is IReadOnlyList<KeyValuePair<string, object?>> and [{ Value: StreamToken token }, _]
             && token.Provider == publisher.Provider)
-            Task.Run(() => publisher.WakeAsync(token.Stream, asksAll: true)).Ignore();
+            publisher.Runtime.Start(() => publisher.WakeAsync(token.Stream, asksAll: true)).Ignore();
         if (inner.IsEnabled(logLevel)) inner.Log(logLevel, eventId, state, exception, formatter);
     }
 }

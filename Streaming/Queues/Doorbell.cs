@@ -47,7 +47,7 @@ internal sealed class Doorbell(QueueContext queue, KeyRange range) : IDisposable
             {
                 StreamLog.Paused(queue.Logger, queue.Name, failure.Message, null);
             }
-            await Task.Delay(TimeSpan.FromSeconds(1), token);
+            await queue.Runtime.DelayAsync(TimeSpan.FromSeconds(1), token);
         }
     }
 }

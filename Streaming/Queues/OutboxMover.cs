@@ -1,3 +1,4 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Streaming;
@@ -27,7 +28,7 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
         if (rows.Count == 0) return false;
         try
         {
-            long[] places = await Task.WhenAll(rows.Select(_ => queue.Events.EnqueueAsync(default, queue.Stopping)));
+            long[] places = await Together.AllAsync(rows.Select(_ => queue.Events.EnqueueAsync(default, queue.Stopping)));
             Array.Sort(places);
             StoreTransaction move = queue.Store.Transaction();
             for (int i = 0; i < rows.Count; i++)
@@ -48,7 +49,7 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
 
     private async Task RingLaterAsync()
     {
-        await Task.Delay(TimeSpan.FromSeconds(1), queue.Stopping);
+        await queue.Runtime.DelayAsync(TimeSpan.FromSeconds(1), queue.Stopping);
         Bell.Ring();
     }
 

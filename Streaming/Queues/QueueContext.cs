@@ -17,6 +17,8 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
 
     public OrleansRaftStreamOptions Options => publisher.Options;
 
+    public ProviderRuntime Runtime => publisher.Runtime;
+
     public ILogger Logger => publisher.Logger;
 
     public int Number => number;
@@ -31,7 +33,7 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
     public CancellationToken Stopping => stopping;
 
     /// <summary>Set whenever the reader has something new to do.</summary>
-    public Signal Work { get; } = new();
+    public Signal Work { get; } = new(publisher.Runtime.Time);
 
     public string Name => $"Queue {number} of the streams '{publisher.Provider}'";
 
@@ -45,7 +47,7 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
     {
         string id = $"{number}-{position.Sequence:x16}-{position.Index}-{subscription:N}";
         var letter = new DeadLetterRow(
-            stream, subscriber, DateTimeOffset.UtcNow, $"{failure.GetType().Name}: {failure.Message}", row);
+            stream, subscriber, Runtime.Now, $"{failure.GetType().Name}: {failure.Message}", row);
         await PutAsync(ProviderKeys.Encode(Keys.DeadLetters + id), letter.Encode(), stopping);
         StreamLog.DeadLetter(Logger, stream, subscriber, id, failure);
         StreamMetrics.CountDeadLetter(this);

@@ -59,12 +59,12 @@ internal sealed class QueueIndex(QueueContext queue)
         if (Read == Stored) return;
         (Guid Hash, List<IndexEntry> Entries)[] streams = [.. _unstored.Select(pair => (pair.Key.Hash, pair.Value))];
         var segment = new Segment(
-            Read, DateTimeOffset.UtcNow,
+            Read, queue.Runtime.Now,
                 Array.ConvertAll(streams, stream => (stream.Hash, stream.Entries[^1].Sequence)));
         await queue.PutAsync(queue.Keys.Segment(Read.Sequence, reader), segment.Encode(), token);
         foreach ((Guid Hash, List<IndexEntry> Entries)[] some in streams.Chunk(256))
         {
-            await Task.WhenAll(some.Select(stream => queue.PutAsync(
+            await Together.AllAsync(some.Select(stream => queue.PutAsync(
                 queue.Keys.Index(stream.Hash, stream.Entries[^1].Sequence), IndexEntry.Encode(stream.Entries), token)));
         }
         (Stored, _unstoredRows) = (Read, 0);
@@ -79,7 +79,7 @@ internal sealed class QueueIndex(QueueContext queue)
         for (long bytes = 0; count < Math.Min(entries.Count, mostRows) && bytes < PageBytes; count++)
             bytes += entries[count].Bytes;
         if (count < entries.Count) through = entries[count].Sequence - 1;
-        QueuedRow?[] rows = await Task.WhenAll(entries.Take(count).Select(entry => GetAsync(entry.Sequence)));
+        QueuedRow?[] rows = await Together.AllAsync(entries.Take(count).Select(entry => GetAsync(entry.Sequence)));
         return new HistoryPage([.. rows.OfType<QueuedRow>()], through);
     }
 

@@ -12,11 +12,11 @@ internal sealed class QueueTakenException() : Exception("Another silo has begun 
 /// </summary>
 internal sealed class ReaderFence(QueueContext queue, string silo)
 {
-    private readonly RecordStore _records = new(queue.Store);
+    private readonly RecordStore _records = new(queue.Store, queue.Runtime);
     private RecordVersion _version;
     private byte[] _written = [];
 
-    public Guid Reader { get; } = Guid.NewGuid();
+    public Guid Reader { get; } = queue.Runtime.NewId();
 
     /// <summary>Fences all earlier writes, including this reader's own that got no answer.</summary>
     /// <returns>The record as it was.</returns>

@@ -18,21 +18,21 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
     /// </summary>
     public DateTimeOffset? DueAt { get; private set; } = DateTimeOffset.MinValue;
 
-    public bool IsDue => DateTimeOffset.UtcNow >= DueAt
+    public bool IsDue => queue.Runtime.Now >= DueAt
         || index.Stored.Bytes - index.Removed.Bytes > queue.MostRetainedBytes;
 
     /// <summary>Rounds are this far apart, so that each deletes several segments.</summary>
     private TimeSpan Slack => TimeSpan.FromTicks(Math.Clamp(
         queue.Options.Retention.Ticks / 10, queue.Options.CheckpointInterval.Ticks, TimeSpan.TicksPerMinute));
 
-    public void NoteSegment() => DueAt ??= DateTimeOffset.UtcNow + queue.Options.Retention + Slack;
+    public void NoteSegment() => DueAt ??= queue.Runtime.Now + queue.Options.Retention + Slack;
 
     /// <summary>Finds the segments that should go, oldest first.</summary>
     /// <param name="firstUndelivered">Age alone removes nothing from this row on.</param>
     public async Task<List<(ReadOnlyMemory<byte> Key, Segment Segment)>> FindAsync(long firstUndelivered)
     {
         List<(ReadOnlyMemory<byte>, Segment)> found = [];
-        DateTimeOffset now = DateTimeOffset.UtcNow;
+        DateTimeOffset now = queue.Runtime.Now;
         long keptBytes = index.Stored.Bytes - index.Removed.Bytes, indexRows = 0;
         long wantedBytes = keptBytes > queue.MostRetainedBytes ? queue.MostRetainedBytes / 20 * 19 : long.MaxValue;
         DateTimeOffset? dueAt = null;
@@ -66,9 +66,9 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
     public async Task DeleteAsync(List<(ReadOnlyMemory<byte> Key, Segment Segment)> segments)
     {
         foreach ((Guid Hash, long Last)[] some in segments.SelectMany(found => found.Segment.Streams).Chunk(256))
-            await Task.WhenAll(some.Select(stream => DeleteRowAsync(queue.Keys.Index(stream.Hash, stream.Last))));
+            await Together.AllAsync(some.Select(stream => DeleteRowAsync(queue.Keys.Index(stream.Hash, stream.Last))));
         await queue.Events.TrimAsync(index.Removed.Sequence, queue.Stopping);
-        await Task.WhenAll(segments.Select(found => DeleteRowAsync(found.Key)));
+        await Together.AllAsync(segments.Select(found => DeleteRowAsync(found.Key)));
     }
 
     /// <summary>Makes the next round due at once, because a failure or another reader may have left work.</summary>

@@ -26,7 +26,7 @@ internal static class StreamMetrics
     {
         var meter = new Meter("Orleans.Raft");
         meter.CreateObservableGauge("raft.stream_lag_seconds", () => s_queues.Select(queue => new Measurement<double>(
-            Math.Max(0, (DateTimeOffset.UtcNow - queue.Value.Oldest)?.TotalSeconds ?? 0), TagsOf(queue.Key))), "s");
+            Math.Max(0, (queue.Key.Runtime.Now - queue.Value.Oldest)?.TotalSeconds ?? 0), TagsOf(queue.Key))), "s");
         meter.CreateObservableGauge("raft.stream_waiting_streams",
             () => s_queues.Select(queue => new Measurement<long>(queue.Value.Waiting, TagsOf(queue.Key))), "{stream}");
         return meter;

@@ -81,7 +81,7 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
             catch (UnavailableException failure)
             {
                 StreamLog.Waiting(publisher.Logger, Name, failure.Message);
-                await Task.Delay(TimeSpan.FromSeconds(1), token);
+                await publisher.Runtime.DelayAsync(TimeSpan.FromSeconds(1), token);
             }
         }
         var ring = new HashRingBasedStreamQueueMapper(

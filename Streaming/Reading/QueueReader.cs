@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -31,7 +30,7 @@ internal sealed class QueueReader : IDisposable
     private readonly Retention _retention;
     private readonly Doorbell _bell;
     private ReaderRecord? _record;
-    private long _checkpointed = Stopwatch.GetTimestamp();
+    private long _checkpointed;
 
     // How many more times the queue is polled before the bell takes over again.
     private int _polls;
@@ -42,6 +41,7 @@ internal sealed class QueueReader : IDisposable
     {
         (_queue, _cache, _index) = (cache.Queue, cache, cache.Index);
         _fence = new ReaderFence(_queue, silo);
+        _checkpointed = _queue.Runtime.Time.GetTimestamp();
         _outbox = new OutboxMover(_queue, _fence);
         _retention = new Retention(_queue, _index);
         _bell = new Doorbell(_queue, _queue.Events.Range);
@@ -50,7 +50,7 @@ internal sealed class QueueReader : IDisposable
     /// <summary>How long until the next checkpoint; null if there is nothing to store.</summary>
     private TimeSpan? UntilCheckpoint => _cache.IsIdle && _index.Read == _record!.Indexed && _record.Waiting.Length == 0
         ? null
-        : _queue.Options.CheckpointInterval - Stopwatch.GetElapsedTime(_checkpointed);
+        : _queue.Options.CheckpointInterval - _queue.Runtime.Time.GetElapsedTime(_checkpointed);
 
     /// <summary>Runs until the reader stops.</summary>
     public async Task RunAsync()
@@ -69,7 +69,7 @@ internal sealed class QueueReader : IDisposable
                 if (_queue.Stopping.IsCancellationRequested) return;
                 StreamLog.Paused(_queue.Logger, _queue.Name, failure.Message,
                     failure is KeyValueException or QueueTakenException ? null : failure);
-                await Task.Delay(Pause, _queue.Stopping).ConfigureAwait(
+                await _queue.Runtime.DelayAsync(Pause, _queue.Stopping).ConfigureAwait(
                     ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -122,7 +122,7 @@ internal sealed class QueueReader : IDisposable
         if (_retention.IsDue) await RemoveAsync();
         if (hasRoom && _hasBacklog) return;
 
-        TimeSpan?[] waits = [UntilCheckpoint, _retention.DueAt - DateTimeOffset.UtcNow, TimeSpan.FromHours(1),
+        TimeSpan?[] waits = [UntilCheckpoint, _retention.DueAt - _queue.Runtime.Now, TimeSpan.FromHours(1),
             hasRoom && _polls > 0 ? PollPeriod : null];
         await _queue.Work.WaitAsync(
             TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(waits.Min()!.Value.TotalMilliseconds))),
@@ -182,7 +182,7 @@ internal sealed class QueueReader : IDisposable
         ReaderRecord record = _record! with { Indexed = _index.Stored, Removed = _index.Removed,
             Waiting = _cache.Sweep() };
         await _fence.WriteAsync(record, token);
-        (_record, _checkpointed) = (record, Stopwatch.GetTimestamp());
+        (_record, _checkpointed) = (record, _queue.Runtime.Time.GetTimestamp());
     }
 
     private async Task RemoveAsync()

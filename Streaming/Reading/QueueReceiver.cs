@@ -17,13 +17,16 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
     private static readonly TimeSpan LastAnswersTime = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _callsEnded = new();
+    private readonly CancellationTokenSource _callsEnded;
+    private readonly TimeProvider _time;
     private readonly QueueReader _reader;
     private Task _loop = Task.CompletedTask;
     private CancellationTokenRegistration? _agentStop;
 
     public QueueReceiver(IServiceProvider services, Publisher publisher, Queues queues, int number)
     {
+        _time = publisher.Runtime.Time;
+        _callsEnded = new(Timeout.InfiniteTimeSpan, _time);
         var queue = new QueueContext(publisher, queues, number, _stopping.Token);
         Cache = new QueueCache(queue, new QueueIndex(queue))
         {
@@ -58,7 +61,7 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
         _agentStop?.Unregister();
         Stop();
         await _loop;
-        using var limit = new CancellationTokenSource(timeout);
+        using var limit = new CancellationTokenSource(timeout, _time);
         using (_reader) await _reader.FinishAsync(limit.Token);
     }
 
