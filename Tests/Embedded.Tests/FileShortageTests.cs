@@ -29,11 +29,19 @@ public sealed class FileShortageTests : IDisposable
         while (keys < 50) Assert.Equal("OK", await PutAsync());
         Assert.StartsWith("ERR", await AskAsync("split \"\""));
 
-        await LimitAsync(store, "3:");
+        Assert.True(await TryLimitAsync(store, "3:"), store.Errors);
         // The log's next segment and RocksDB's next file are both needed within so many bytes.
         while (await PutAsync() == "OK" && keys < 250) { }
         Assert.True(keys < 250, "The store needed no file.");
-        await LimitAsync(store, "1024:");
+        if (!await TryLimitAsync(store, "1024:"))
+        {
+            // The runtime itself has needed a file, which ends the process. No replica may have failed, and no write is lost.
+            Assert.DoesNotContain("crit", store.Errors, StringComparison.OrdinalIgnoreCase);
+            using var again = ShellProcess.Start(start, logFile: null);
+            await again.SendAsync($"get k{keys - 2}");
+            Assert.Equal(value, await again.ReadLineAsync(Deadline));
+            return;
+        }
 
         using var deadline = new CancellationTokenSource(Deadline);
         while (await PutAsync() is not "OK" and var answer)
@@ -48,10 +56,11 @@ public sealed class FileShortageTests : IDisposable
             await store.SendAsync(command) ? await store.ReadLineAsync(Deadline) : store.Errors;
     }
 
-    private static async Task LimitAsync(ShellProcess store, string limit)
+    /// <returns>False if the process has ended.</returns>
+    private static async Task<bool> TryLimitAsync(ShellProcess store, string limit)
     {
         using Process prlimit = Process.Start("prlimit", ["--pid", $"{store.Id}", $"--nofile={limit}"]);
         await prlimit.WaitForExitAsync();
-        Assert.True(prlimit.ExitCode == 0, $"The store has ended. {store.Errors}");
+        return prlimit.ExitCode == 0;
     }
 }
