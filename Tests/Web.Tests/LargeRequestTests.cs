@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Text;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
@@ -108,9 +109,10 @@ public sealed class LargeRequestTests(EmbeddedSite site) : IClassFixture<Embedde
                     await response.Content.CopyToAsync(Stream.Null);
                     return (int)response.StatusCode;
                 }
-                catch (HttpRequestException closed) when (closed.InnerException is IOException)
+                catch (HttpRequestException closed) when (closed.InnerException
+                    is IOException or SocketException { SocketErrorCode: SocketError.ConnectionReset })
                 {
-                    // The server closes the connection of a caller that is too slow while others wait.
+                    // The server closes the connection of a caller that is too slow, or one too many.
                     return 503;
                 }
             }));

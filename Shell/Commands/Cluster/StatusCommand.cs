@@ -48,7 +48,9 @@ internal sealed class StatusCommand : ShellCommand
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
         ScheduleRecord? backups = await FindExtraAsync(context, status,
             async token => (await BackupRecords.Schedule.ReadAsync(context.Store, token)).Record, cancellationToken);
-        string? upgrade = arguments.Has("health") ? null : await FindExtraAsync<string>(context, status,
+        bool knowsUpgrades = status.Nodes.Any(
+            node => Version.TryParse(node.Health?.Version, out Version? version) && version >= new Version(0, 4));
+        string? upgrade = arguments.Has("health") || !knowsUpgrades ? null : await FindExtraAsync<string>(context, status,
             async token => await UpgradeCommand.DescribeAsync(context, token), cancellationToken);
         DateTimeOffset now = context.Options.TimeProvider.GetUtcNow();
         if (context.Output.Json is { } json)

@@ -53,9 +53,6 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
             if (++count == limit) break;
         }
         context.Output.EndList($"({count} rows)");
-        if (count > 0 || await _states.KindsAsync(filter, token).AnyAsync(token)) return;
-        await context.Output.FlushAsync();
-        await context.Options.Log.WriteLineAsync("no grain has such a state; state types lists them");
     }
 
     public async Task GetAsync()
