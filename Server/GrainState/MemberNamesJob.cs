@@ -14,7 +14,6 @@ namespace Orleans.Raft.Server;
 internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-names", TimeSpan.FromSeconds(1))
 {
     private static readonly string[] Kinds = ["grains", "state", "transactional", "events"];
-    private static readonly byte[] RestoreMarker = ProviderKeys.Encode($"{ProviderKeys.Root}restore");
 
     private readonly HashSet<Type> _seen = [];
     private bool _hasSearched;
@@ -43,7 +42,7 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
             var states = KeyRange.Prefix(ProviderKeys.Prefix(kind, services.GetCluster().ServiceId));
             if (await store.ScanAsync(states, one, token).AnyAsync(token))
                 return await store.GetAsync(
-                    RestoreMarker, new ReadOptions(Consistency: Consistency.Stale), token) is null;
+                    ClusterRestore.MarkerKey, new ReadOptions(Consistency: Consistency.Stale), token) is null;
         }
         return false;
     }
