@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Providers.Streams.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Streaming;
@@ -37,9 +38,10 @@ public static class OrleansRaftStreamExtensions
     }
 
     /// <summary>
-    /// Lets a client publish to the silos' stream provider of this name, and subscribe to its streams.
+    /// Lets a client publish to the silos' stream provider of this name, and subscribe to its streams. If no silo has
+    /// the provider under the client's service id, publishing throws <see cref="OrleansConfigurationException"/>.
     /// </summary>
-    /// <param name="configure">A client uses only <c>Queues</c>, and only if no silo has had the provider yet.</param>
+    /// <param name="configure">A client uses only <c>Queues</c>, and only if no silo has stored that number yet.</param>
     public static IClientBuilder AddOrleansRaftStreams(this IClientBuilder builder, string name,
         Action<OrleansRaftStreamOptions>? configure = null,
         Action<IClusterClientPersistentStreamConfigurator>? configureOrleans = null)
@@ -48,6 +50,7 @@ public static class OrleansRaftStreamExtensions
         if (AddPublisher(builder.Services, name, configure))
         {
             builder.AddPersistentStreams(name, AdapterOf, _ => { });
+            builder.Services.TryAddSingleton<ProviderCheck>();
             ListenForResumes(builder.Services, name);
         }
         configureOrleans?.Invoke(new Configurator(name, builder.Services));
@@ -97,6 +100,8 @@ public static class OrleansRaftStreamExtensions
     private static void AddAgentServices(IServiceCollection services, string name)
     {
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => AdapterOf(provider, name));
+        services.AddSingleton<IGrainPropertiesProvider>(
+            provider => new Announcement(provider.GetRequiredService<IOptions<ClusterOptions>>(), name));
         services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, Backoff>(name);
         services.PostConfigure<StreamLifecycleOptions>(
             name, options => options.StartStage = Math.Max(options.StartStage, QueueAdapter.AgentsStage));

@@ -16,6 +16,9 @@ internal static partial class StreamLog
         + "published, because the store could not be reached. {Reason}")]
     public static partial void NotWoken(ILogger logger, StreamName stream, string reason);
 
+    [LoggerMessage(540, LogLevel.Warning, "A subscriber of {Stream} may get no events. {Reason}")]
+    public static partial void NotServed(ILogger logger, StreamName stream, string reason);
+
     [LoggerMessage(403, LogLevel.Warning, "{Queue} pauses, and goes on in a second. {Reason}")]
     public static partial void Paused(ILogger logger, string queue, string reason, Exception? unexpected);
 

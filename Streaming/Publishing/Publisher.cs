@@ -79,6 +79,11 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             // The subscription itself stands, so its caller must not get an error.
             StreamLog.NotWoken(Logger, stream, failure.Message);
         }
+        catch (OrleansConfigurationException failure)
+        {
+            // The subscription stands here too, and works once a silo has the provider.
+            StreamLog.NotServed(Logger, stream, failure.Message);
+        }
     }
 
     private async Task<Queues> LoadAsync()
@@ -88,6 +93,8 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             throw new OrleansConfigurationException($"Streams need values of {LeastValueBytes} bytes, and this store "
                 + $"allows {valueBytes}. Form it with a higher MaxValueBytes.");
         string service = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+        // Only clients have this service.
+        if (services.GetService<ProviderCheck>() is { } check) await check.RequireAsync(Store, Runtime, service, provider);
         var layout = new StreamLayout(service, provider, Options.Queues);
         byte[] key = layout.Keys.Layout;
         ReadOnlyMemory<byte>? stored = await Store.GetAsync(key);

@@ -22,6 +22,7 @@ public sealed class SharedCluster : IAsyncLifetime
     public const string Filtered = "filtered";
     public const string Small = "small";
     public const string ShortLived = "short-lived";
+    public const string OnlyOnClient = "only-on-client";
 
     private static readonly KvClientOptions Patient = new() { Timeout = TimeSpan.FromSeconds(25) };
 
@@ -66,7 +67,7 @@ public sealed class SharedCluster : IAsyncLifetime
             .AddOrleansRaftStreams(ShortLived, options => (options.Queues, options.Retention) = (1, TimeSpan.Zero))
             .UseOrleansRaftDurableJobs().AddOrleansRaftEventStoreAsDefault(options => options.SnapshotEvery = 10)
             .AddOrleansRaftEventStore("truncating", options => (options.SnapshotEvery, options.KeepEvents) = (10, 3)),
-            client => Array.ForEach([Streams, Uncached, Filtered, Small, ShortLived],
+            client => Array.ForEach([Streams, Uncached, Filtered, Small, ShortLived, OnlyOnClient],
                 name => client.AddOrleansRaftStreams(name)));
         await Cluster.DeployAsync();
     }

@@ -1,0 +1,41 @@
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>
+/// Names a stream provider in the silo's manifest, which Orleans shows to all silos and clients. It is a property of
+/// Orleans' pub-sub grain, because only silos with that grain can have streams.
+/// </summary>
+internal sealed class Announcement(IOptions<ClusterOptions> cluster, string provider) : IGrainPropertiesProvider
+{
+    private const string Prefix = "orleans-raft-streams/";
+
+    /// <summary>The silos of 0.4.0 and later have at least this value in the property <c>orleans-raft-level</c>.</summary>
+    private const int FirstLevel = 3;
+
+    public static GrainType PubSubGrain { get; } = GrainType.Create("pubsubrendezvous");
+
+    public static string KeyOf(string service, string provider) =>
+        $"{Prefix}{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}";
+
+    public static string Describe(string service, string provider) => $"'{provider}' with the service id '{service}'";
+
+    /// <summary>The providers that a silo names, each with its key and description.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> In(GrainManifest silo) =>
+        silo.Grains.GetValueOrDefault(PubSubGrain)?.Properties
+            .Where(property => property.Key.StartsWith(Prefix, StringComparison.Ordinal)) ?? [];
+
+    /// <summary>Whether a silo may have providers that it does not name, as those of 0.3.0 do.</summary>
+    public static bool IsMissingIn(GrainManifest silo) => silo.Grains.ContainsKey(PubSubGrain) && !In(silo).Any()
+        && !silo.Grains.Values.Any(grain =>
+            int.TryParse(grain.Properties.GetValueOrDefault("orleans-raft-level"), out int level) && level >= FirstLevel);
+
+    public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+    {
+        string service = cluster.Value.ServiceId;
+        if (grainType == PubSubGrain) properties[KeyOf(service, provider)] = Describe(service, provider);
+    }
+}
