@@ -1,3 +1,5 @@
+using System.Text;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -15,6 +17,8 @@ internal sealed class OldSiloGuard(SiloVersions versions, SiloRoutes routes)
 {
     /// <summary>A request with this entry in its context needs no manifest to be served.</summary>
     private const string LevelEntry = KnowsVersionsAttribute.Property;
+
+    private static readonly byte[] s_oldStateRoot = Encoding.ASCII.GetBytes(OldStateKeys.Root);
 
     private int ClusterLevel => routes.Known?.Ranges.Level ?? 0;
 
@@ -58,5 +62,5 @@ internal sealed class OldSiloGuard(SiloVersions versions, SiloRoutes routes)
     }
 
     /// <summary>A value that contains these bytes counts too. Its request is only delayed.</summary>
-    private static bool HasOldStateKeys(ReadOnlySpan<byte> batch) => batch.IndexOf("~orleans/state/"u8) >= 0;
+    private static bool HasOldStateKeys(ReadOnlySpan<byte> batch) => batch.IndexOf(s_oldStateRoot) >= 0;
 }

@@ -1,6 +1,4 @@
 using Orleans.Raft.Backups;
-using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
@@ -8,16 +6,13 @@ namespace Orleans.Raft.Server;
 internal sealed record BackupSettings(
     string? To, TimeSpan Every, Retention Keep, string? KeyFile, string? RestoreFrom, DateTimeOffset? RestoreAt)
 {
+    /// <summary>Keeps the locks of backups and restores apart from an application's.</summary>
     public const string LockInstance = "orleans-raft:backups";
 
     /// <param name="options">Must be valid.</param>
     public static BackupSettings Of(OrleansRaftSiloOptions options) => new(options.Backup.To, options.Backup.Every,
         BackupTimes.ParseRetention(options.Backup.Keep)!, options.Backup.KeyFile, options.RestoreFrom,
             options.RestoreAt);
-
-    /// <summary>A lock that no application's locks can meet.</summary>
-    public static RaftLock LockOf(IKeyValueStore store, string name) =>
-        new RaftLockProvider(store, new OrleansRaftLockOptions { InstanceName = LockInstance }).CreateLock(name);
 
     /// <exception cref="BackupException">The file no longer holds a key.</exception>
     public BackupKey? ReadKey() => KeyFile is null ? null : BackupKey.Read(KeyFile);

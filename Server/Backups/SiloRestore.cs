@@ -148,9 +148,11 @@ internal sealed partial class SiloRestore(
             if (await restore.IsKnownToHaveEndedAsync(token)
                 || !await restore.IsDueAsync(() => LogServed(logger), token))
                 return true;
-            await using RaftLockHandle? turn =
-                await BackupSettings.LockOf(client, "restore").TryAcquireAsync(default, token);
-            if (turn is not null) return await TryRestoreAsync(restore, place, token);
+            // The lock only saves work, so a restore that loses it continues.
+            bool isRestored = false;
+            if (await new JobTurns(client, BackupSettings.LockInstance).TryAloneAsync(
+                "restore", async _ => isRestored = await TryRestoreAsync(restore, place, token), token))
+                return isRestored;
             Notice("another silo restores the store");
         }
         catch (KeyValueException failure)

@@ -10,7 +10,7 @@ internal readonly record struct StateKind(string Service, string Provider, strin
     public const string Root = ProviderKeys.Root + "grains/";
 
     /// <summary>Version 0.2.0 has the keys <c>SERVICE/PROVIDER/HASH/TYPE/KEY/NAME</c> below this.</summary>
-    public const string OldRoot = ProviderKeys.Root + "state/";
+    public const string OldRoot = OldStateKeys.Root;
 
     /// <summary>Grains with consecutive keys spread over so many places, each of which begins with a guard row.
     /// </summary>

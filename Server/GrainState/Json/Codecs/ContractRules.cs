@@ -31,25 +31,21 @@ internal static class ContractRules
         string[] needed = [.. MemberIds.Levels(type).SelectMany(level =>
             level.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
                 ? MemberIds.Of(level).Select(member => member.Name)
-                : level.GetFields(MemberIds.Declared).Select(field => MemberIds.NameOf(field)))];
+                : level.GetFields(StateContracts.Declared).Select(field => MemberIds.NameOf(field)))];
         return needed.Distinct().Count() == needed.Length && needed.All(name =>
             contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
             && (member.Ignored || (member.Readable && (member.Writable || ParameterOf(contract, member) >= 0))));
     }
 
-    public static bool UsesParameters(JsonObjectContract contract) =>
-        contract.OverrideCreator is not null
-            || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
-
     /// <summary>The position of the constructor's parameter that gets the member's value, or -1.</summary>
     public static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
-        UsesParameters(contract)
+        StateContracts.UsesParameters(contract)
             && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
             ? contract.CreatorParameters.IndexOf(match)
             : -1;
 
     /// <summary>Whether each parameter of the constructor can take the value of one member.</summary>
-    public static bool FillsParameters(JsonObjectContract contract) => !UsesParameters(contract)
+    public static bool FillsParameters(JsonObjectContract contract) => !StateContracts.UsesParameters(contract)
         || contract.CreatorParameters.Index().All(parameter => IsPlain(parameter.Item)
             && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray()
                 is [{ Ignored: false } member]

@@ -96,7 +96,7 @@ internal sealed class MemberCodec<T> : MemberCodec
     {
         Type owner = property.DeclaringType!;
         MemberInfo member = owner.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property,
-            MemberIds.Declared).First(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
+            StateContracts.Declared).First(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
         ParameterExpression target = Expression.Parameter(typeof(object));
         return Expression.Lambda<Func<object, T>>(
             Expression.MakeMemberAccess(Expression.Convert(target, owner), member), target).Compile();

@@ -13,10 +13,10 @@ internal sealed class ObjectMaker
 
     public ObjectMaker(JsonObjectContract contract)
     {
-        (_contract, UsesParameters) = (contract, ContractRules.UsesParameters(contract));
+        (_contract, UsesParameters) = (contract, StateContracts.UsesParameters(contract));
         Type type = contract.CreatedType;
         if (!UsesParameters || type.IsValueType) return;
-        _constructor = MethodInvoker.Create(Array.Find(type.GetConstructors(MemberIds.Declared),
+        _constructor = MethodInvoker.Create(Array.Find(type.GetConstructors(StateContracts.Declared),
             one => one.IsDefined(typeof(JsonConstructorAttribute))) ?? type.GetConstructors()[0]);
     }
 

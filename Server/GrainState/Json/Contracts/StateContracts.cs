@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells Json.NET how to write and read a state so that every stored member gets its value back.</summary>
 internal sealed class StateContracts : DefaultContractResolver
 {
-    private const BindingFlags Declared =
+    public const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private readonly IList<JsonConverter> _converters;
@@ -29,6 +29,10 @@ internal sealed class StateContracts : DefaultContractResolver
         IgnoreShouldSerializeMembers = settings.IgnoreShouldSerializeMembers;
         SerializeCompilerGeneratedMembers = settings.SerializeCompilerGeneratedMembers;
     }
+
+    /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
+    public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
+        || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
 
     protected override JsonContract CreateContract(Type objectType)
     {
@@ -53,8 +57,7 @@ internal sealed class StateContracts : DefaultContractResolver
             (member.PropertyName, member.Readable) = ($"#{hidden.Name}", true);
             members.Add(member);
         }
-        bool usesParameters = contract.OverrideCreator is not null
-            || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
+        bool usesParameters = UsesParameters(contract);
         foreach (JsonProperty member in members.Where(member => !member.Ignored)) Complete(member, usesParameters);
         contract.Properties.Clear();
         // An object is written in full where it first occurs. That must not be in a computed member, which is skipped

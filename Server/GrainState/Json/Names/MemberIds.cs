@@ -8,9 +8,6 @@ namespace Orleans.Raft.Server;
 /// <summary>Finds the ids that Orleans gives to members. Each class of a hierarchy has ids of its own.</summary>
 internal static class MemberIds
 {
-    public const BindingFlags Declared =
-        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-
     /// <summary>The class and its base classes.</summary>
     public static IEnumerable<Type> Levels(Type? type)
     {
@@ -27,12 +24,12 @@ internal static class MemberIds
     /// <summary>The members that the class itself declares. The parameters of a record count down from -1.</summary>
     public static IEnumerable<(int Id, string Name)> Of(Type level)
     {
-        (int Id, string Name)[] marked = [.. level.GetMembers(Declared)
+        (int Id, string Name)[] marked = [.. level.GetMembers(StateContracts.Declared)
             .Where(member =>
                 member is FieldInfo or PropertyInfo && member.IsDefined(typeof(IdAttribute), inherit: false))
             .Select(member => ((int)member.GetCustomAttribute<IdAttribute>(inherit: false)!.Id, NameOf(member)))];
         return marked.Concat(ParametersOf(level)
-            .Where(parameter => level.GetProperty(parameter.Name!, Declared) is not null
+            .Where(parameter => level.GetProperty(parameter.Name!, StateContracts.Declared) is not null
                 && !Array.Exists(marked, member => member.Name == parameter.Name))
             .Select(parameter => (-1 - parameter.Position, parameter.Name!)));
     }
@@ -50,7 +47,7 @@ internal static class MemberIds
                 MemberName: nameof(GenerateSerializerAttribute.IncludePrimaryConstructorParameters),
                 TypedValue.Value: false,
             }))
-            ? Array.Find(level.GetMethods(Declared), method => method.Name == "Deconstruct"
+            ? Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
                 && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? []
             : [];
 
