@@ -80,11 +80,11 @@ public sealed class SharedCluster : IAsyncLifetime
     /// <summary>Runs a line of the shell, and returns its output.</summary>
     public Task<string> RunAsync(string line) => RunAsync(Client.ServiceProvider, line);
 
-    public static async Task<string> RunAsync(IServiceProvider client, string line)
+    public static async Task<string> RunAsync(IServiceProvider client, string line, TextWriter? log = null)
     {
         using MemoryStream input = new(Encoding.UTF8.GetBytes(line)), output = new();
         await new ShellSession(client.GetRequiredService<IKeyValueStore>(),
-            client.GetRequiredService<IClusterAdministration>(), null, null, new())
+            client.GetRequiredService<IClusterAdministration>(), null, null, new() { Log = log ?? Console.Error })
         {
             States = client.GetRequiredService<IStateEditor>(),
         }.RunAsync(input, output);

@@ -16,21 +16,28 @@ internal enum Expiry
 /// <param name="IsRenamed">Whether it has <see cref="Buyer"/> in place of <see cref="Customer"/>.</param>
 internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTeamIndex, Expiry Expiry)
 {
+    /// <summary>Whether it has the class <see cref="Voucher"/>, with an index and a rule of expiry.</summary>
+    public bool HasVouchers { get; init; }
+
     /// <summary>Changes one or two things.</summary>
     public TeamBuild Next(Random random) => Change(random).Change(random) is var next && next != this ? next : Change(random);
 
     public void Configure(ISiloBuilder silo)
     {
-        silo.Services.AddSingleton(this).AddSingleton<TypeResolver>(new Without(IsRenamed ? typeof(Customer) : typeof(Buyer)));
+        silo.Services.AddSingleton(this).AddSingleton<TypeResolver>(
+            new Without([IsRenamed ? typeof(Customer) : typeof(Buyer), HasVouchers ? null : typeof(Voucher)]));
+        if (HasVouchers)
+            silo.AddStateIndex<Voucher>("amount", voucher => voucher.Amount).AddStateExpiry<Voucher>(TimeSpan.FromDays(1));
         if (IsRenamed) AddRules<Buyer>(silo);
         else AddRules<Customer>(silo);
     }
 
-    private TeamBuild Change(Random random) => random.Next(4) switch
+    private TeamBuild Change(Random random) => random.Next(5) switch
     {
         0 => this with { IsRenamed = !IsRenamed },
         1 => this with { HasEmailIndex = !HasEmailIndex },
         2 => this with { HasTeamIndex = !HasTeamIndex },
+        3 => this with { HasVouchers = !HasVouchers },
         _ => this with { Expiry = (Expiry)(((int)Expiry + random.Next(1, 3)) % 3) },
     };
 
@@ -42,14 +49,15 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
         if (Expiry == Expiry.WhenLeft) silo.AddStateExpiry<T>(state => state.Get().HasLeft ? TimeSpan.Zero : null);
     }
 
-    /// <summary>Hides the class that this build would not have.</summary>
-    private sealed class Without(Type hidden) : TypeResolver
+    /// <summary>Hides the classes that this build would not have.</summary>
+    private sealed class Without(Type?[] hidden) : TypeResolver
     {
         private readonly CachedTypeResolver _all = new();
 
         public override Type ResolveType(string name) =>
             TryResolveType(name, out Type type) ? type : throw new TypeLoadException($"There is no type '{name}'.");
 
-        public override bool TryResolveType(string name, out Type type) => _all.TryResolveType(name, out type!) && type != hidden;
+        public override bool TryResolveType(string name, out Type type) =>
+            _all.TryResolveType(name, out type!) && !hidden.Contains(type);
     }
 }

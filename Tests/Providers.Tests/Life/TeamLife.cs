@@ -22,6 +22,9 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
     /// <summary>Those of them that a silo with the rule has written since then.</summary>
     private readonly HashSet<int> _mustExpire = [];
 
+    /// <summary>The vouchers' amounts, or zero. They outlast the builds that lack their class.</summary>
+    private readonly int[] _vouchers = new int[3];
+
     private InProcessTestCluster _cluster = null!;
     private TeamBuild _starting = null!;
     private int _writes;
@@ -91,6 +94,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             int key = random.Next(Customers);
             await (random.Next(6) switch { 0 => Grain(key).Leave(), 1 => CompareAsync(key), _ => WriteAsync(key) });
         }
+        await UseVouchersAsync();
         foreach (int key in _mustExpire.ToArray()) await Wait.UntilAsync(async () => await Grain(key).Read() is null);
         for (int key = 0; key < Customers; key++) await CompareAsync(key);
         await CompareIndexesAsync();
@@ -124,6 +128,19 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         if (_mayExpire.Contains(key) && Builds.Distinct().Count() == 1) _mustExpire.Add(key);
     }
 
+    private async Task UseVouchersAsync()
+    {
+        (int key, int amount) = (random.Next(_vouchers.Length), ++_writes);
+        if (await Voucher(key).TryWrite(amount)) _vouchers[key] = amount;
+        else Assert.Contains(Builds, build => !build.HasVouchers);
+        output.WriteLine($"vouchers: {string.Join(' ', _vouchers)}");
+        for (key = 0; key < _vouchers.Length; key++) Assert.Equal(_vouchers[key], await Voucher(key).Read() ?? _vouchers[key]);
+        Assert.EndsWith($"({_vouchers.Count(one => one > 0)} rows)",
+            await SharedCluster.RunAsync(_cluster.Client.ServiceProvider, "state list voucher", TextWriter.Null));
+
+        IVoucherGrain Voucher(int key) => _cluster.Client.GetGrain<IVoucherGrain>($"{key}");
+    }
+
     private void Forget(int key)
     {
         _model.Remove(key);
@@ -146,10 +163,18 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             TeamBuild build = BuildOf(silo);
             foreach (string index in new[] { "email", "team" }.Where(one => one == "team" ? build.HasTeamIndex : build.HasEmailIndex))
                 await (build.IsRenamed ? CompareAsync(states.Index<Buyer>(index)) : CompareAsync(states.Index<Customer>(index)));
+            if (!build.HasVouchers) continue;
+            Assert.Equal(_vouchers.Where(amount => amount > 0).Order(),
+                (await ReadAllAsync(states.Index<Voucher>("amount"))).Select(found => found.State.Amount));
         }
     }
 
-    private async Task CompareAsync<T>(IStateIndex<T> index) where T : ICustomerState
+    private async Task CompareAsync<T>(IStateIndex<T> index) where T : ICustomerState =>
+        Assert.Equal(_model.Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Value),
+            (await ReadAllAsync(index)).Select(state => (Key: int.Parse($"{state.Id.Key}", null), Facts: state.State.Get()))
+                .Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Facts));
+
+    private static async Task<List<StoredState<T>>> ReadAllAsync<T>(IStateIndex<T> index)
     {
         List<StoredState<T>>? found = null;
         await Wait.UntilAsync(async () =>
@@ -163,8 +188,6 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             }
             return found is not null;
         });
-        Assert.Equal(_model.Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Value),
-            found!.Select(state => (Key: int.Parse($"{state.Id.Key}", null), Facts: state.State.Get()))
-                .Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Facts));
+        return found!;
     }
 }

@@ -7,12 +7,12 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class TeamLifeTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_renamed_class_keeps_its_members_indexes_and_expiry_during_the_deployment_and_after_a_rollback()
+    public async Task A_renamed_and_a_removed_class_keep_their_states_indexes_and_expiry_through_a_deployment_and_a_rollback()
     {
-        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: true, Expiry.WhenLeft);
+        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: true, Expiry.WhenLeft) { HasVouchers = true };
         await using TeamLife life = await TeamLife.BeginAsync(first, new Random(1), output);
         long[] indexes = await life.ListIndexesAsync();
-        await life.DeployAsync(first with { IsRenamed = true });
+        await life.DeployAsync(first with { IsRenamed = true, HasVouchers = false });
         await life.DeployAsync(first);
         Assert.Equal(indexes, await life.ListIndexesAsync());
     }
