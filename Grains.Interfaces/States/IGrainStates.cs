@@ -34,6 +34,7 @@ public interface IGrainStates
 public interface IStateIndex<TState>
 {
     /// <summary>Finds a state with exactly this value; null if there is none.</summary>
+    /// <exception cref="ArgumentException">The value is only the start of the index's tuples.</exception>
     Task<StoredState<TState>?> FindAsync(object value, CancellationToken cancellationToken = default);
 
     /// <summary>Finds all states with this value, or with a tuple that begins with it.</summary>

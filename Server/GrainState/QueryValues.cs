@@ -16,6 +16,9 @@ internal sealed class QueryValues(
     /// <summary>The kinds of items that have been seen at each position, which need no reading any more.</summary>
     private readonly ConcurrentDictionary<(int Position, ValueKind Kind), bool> _seen = [];
 
+    /// <summary>The numbers of items that have been seen to make a whole value.</summary>
+    private readonly ConcurrentDictionary<int, bool> _wholeCounts = [];
+
     /// <param name="parsesText">Whether text may stand for a value of another type.</param>
     /// <exception cref="ArgumentException">No entry has an item of that type there.</exception>
     public async ValueTask<IndexQuery> FitAsync(IndexQuery query, bool parsesText, CancellationToken token)
@@ -25,6 +28,30 @@ internal sealed class QueryValues(
             ? [.. first, query.Before[^1]]
             : await FitAsync(query.Before, parsesText, isValue: false, token);
         return query with { First = first, Before = before };
+    }
+
+    /// <summary>Checks a value that has found no state, and that only an equal value would match.</summary>
+    /// <exception cref="ArgumentException">The index's values have more items.</exception>
+    public async ValueTask RequireWholeAsync(byte[] value, CancellationToken token)
+    {
+        int count = 0, shortest = int.MaxValue;
+        for (int at = 0; at < value.Length; count++) at += IndexValues.LengthOf(value.AsSpan(at));
+        if (_wholeCounts.ContainsKey(count) || await FindReadyAsync(token) is not { } index) return;
+        foreach (bool isFromEnd in (bool[])[false, true])
+        {
+            await foreach (KeyValueEntry entry in rows.Store.ScanAsync(
+                KeyRange.Prefix(index.Entries(rows.Service)), new ScanOptions(Limit: 8, Reverse: isFromEnd), token))
+            {
+                foreach (object?[] items in await ReadValuesAsync(IndexEntries.StateOf(entry), token))
+                    shortest = Math.Min(shortest, items.Length);
+                if (shortest > count) continue;
+                _wholeCounts[count] = true;
+                return;
+            }
+        }
+        if (shortest < int.MaxValue)
+            throw new ArgumentException($"The value has only {count} of the {shortest} items of the index "
+                + $"'{shape.Name}'. FindAsync needs them all; FindAllAsync also takes the start of a tuple.");
     }
 
     private static bool IsForValue(IndexQuery query) =>
@@ -97,11 +124,7 @@ internal sealed class QueryValues(
     /// </summary>
     private async Task<object?[]?> FindSampleAsync(byte[] start, int position, ValueKind kind, CancellationToken token)
     {
-        if (rows.Catalog.Known.Find(shape) is not { Stage: IndexStage.Ready } index)
-        {
-            if ((await rows.Catalog.ReadAsync(token)).Find(shape) is not { Stage: IndexStage.Ready } built) return null;
-            index = built;
-        }
+        if (await FindReadyAsync(token) is not { } index) return null;
         byte[] prefix = [.. index.Entries(rows.Service), .. start];
         (byte first, byte end) = IndexValues.TagsOf(kind);
         // Null sorts first, so the last entry has an item if any has.
@@ -122,6 +145,11 @@ internal sealed class QueryValues(
         ValueKind? KindAt(object?[] items) =>
             items.ElementAtOrDefault(position) is { } item ? IndexValues.KindOf(IndexValues.Encode(item)) : null;
     }
+
+    private async ValueTask<StoredIndex?> FindReadyAsync(CancellationToken token) =>
+        rows.Catalog.Known.Find(shape) is { Stage: IndexStage.Ready } known ? known
+        : (await rows.Catalog.ReadAsync(token)).Find(shape) is { Stage: IndexStage.Ready } built ? built
+        : null;
 
     private async Task<object?[][]> ReadValuesAsync(StateAddress address, CancellationToken token)
     {

@@ -95,12 +95,14 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         await states.Indexes.RegisterAsync(rules, token);
         IndexShape shape = await states.Names.ShapeOfAsync(typeof(T), own, token);
         var indexed = new IndexedClass<T>(this, states, valueOf);
-        query = await _values.GetOrAdd(shape, _ => new QueryValues(Rows, shape, indexed.ValuesOf))
-            .FitAsync(query, parsesText, token);
+        QueryValues checks = _values.GetOrAdd(shape, _ => new QueryValues(Rows, shape, indexed.ValuesOf));
+        query = await checks.FitAsync(query, parsesText, token);
         var values = new ValueRange(
             query.First, query.Before, query.FindsOne, Math.Clamp(query.Limit ?? PageStates, 1, PageStates));
-        return await new IndexReader<T>(Rows, shape, indexed, values).AnswerAsync(
+        QueryPage<FoundState<T>>? page = await new IndexReader<T>(Rows, shape, indexed, values).AnswerAsync(
             new QueryStep(query.After) { IsExact = query.IsExact, Cursor = query.Cursor, Rows = query.Rows }, token);
+        if (query.FindsOne && page is { Hits: [], Next: null }) await checks.RequireWholeAsync(query.First, token);
+        return page;
     }
 
     /// <summary>Reads the state again only if the scanned row does not tell all.</summary>

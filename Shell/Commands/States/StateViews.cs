@@ -7,6 +7,8 @@ namespace Orleans.Raft.Shell;
 /// <summary>The verbs of <see cref="StateCommand"/> that only read.</summary>
 internal sealed class StateViews(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
+    private const int MostNamed = 20;
+
     private readonly StateBrowser _states = new(context.Store);
 
     public async Task TypesAsync()
@@ -53,6 +55,7 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
             if (++count == limit) break;
         }
         context.Output.EndList($"({count} rows)");
+        if (count == 0) await NoteOtherKindsAsync(filter);
     }
 
     public async Task GetAsync()
@@ -77,5 +80,21 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         else
             foreach (string line in Encoding.UTF8.GetString(value.Span).Split('\n'))
                 context.Output.Text(line.TrimEnd('\r').Replace('\t', ' '));
+    }
+
+    /// <summary>Keeps a misspelled name from looking like a type without states.</summary>
+    private async Task NoteOtherKindsAsync(StateFilter filter)
+    {
+        StateKind[] kinds = await _states.KindsAsync(new StateFilter(), token).ToArrayAsync(token);
+        if (Array.Exists(kinds, filter.Takes)) return;
+        string[] own = [.. kinds.Where(kind => kind.Type == filter.Type).Select(StateWords.Describe)];
+        string[] types = [.. kinds.Select(kind => StateWords.Id(kind.Type)).Distinct()];
+        await context.Output.FlushAsync();
+        await context.Options.Log.WriteLineAsync(own is not []
+            ? $"Note: no such state is stored. The type has: {Some(own)}"
+            : $"Note: no state of this type is stored.{(types is [] ? "" : $" The stored types are: {Some(types)}")}");
+
+        static string Some(string[] names) =>
+            string.Join(", ", names.Take(MostNamed)) + (names.Length > MostNamed ? ", ...; see state types" : "");
     }
 }

@@ -140,6 +140,19 @@ public sealed class QueryTests(QueryCluster fixture) : IClassFixture<QueryCluste
         Assert.Contains("BadArgument", await RunAsync("state query due --equals '[1,'"));
     }
 
+    [Theory]
+    [InlineData("tickets", "^Note: no state of this type is stored. The stored types are: ticket\n$")]
+    [InlineData("ticket Ticket", "^Note: no such state is stored. The type has: type=ticket state=ticket provider=tickets ")]
+    [InlineData("ticket --provider Default", "^Note: no such state is stored.")]
+    public async Task An_empty_listing_names_the_stored_types_apart_from_its_output(string words, string note)
+    {
+        await WriteAsync(1, due: 5);
+        using var log = new StringWriter();
+        Assert.EndsWith("(1 rows)", await SharedCluster.RunAsync(Client.ServiceProvider, "state list ticket --limit 1", log));
+        Assert.Equal("(0 rows)", await SharedCluster.RunAsync(Client.ServiceProvider, $"state list {words}", log));
+        Assert.Matches(note, $"{log}");
+    }
+
     private static async Task<string> RefusalAsync(IAsyncEnumerable<StoredState<Ticket>> query) =>
         (await Assert.ThrowsAsync<ArgumentException>(async () => await query.ToListAsync())).Message;
 

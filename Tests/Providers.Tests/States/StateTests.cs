@@ -62,7 +62,9 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Equal("b a", await KeysAsync(Index("team").RangeAsync((_name, -4L), (_name, 100.0))));
         string place = (await Index("team").FindAsync((_name, -4)))!.Place;
         Assert.Equal("a c", await KeysAsync(Index("team").FindAllAsync(_name, place)));
-        Assert.Null(await Index("team").FindAsync(_name));
+        Assert.Contains("only 1 of the 2 items",
+            (await Assert.ThrowsAsync<ArgumentException>(() => Index("team").FindAsync(_name))).Message);
+        Assert.Null(await Index("team").FindAsync((_name, 31)));
         Assert.Equal(2, await Index("tags").FindAllAsync($"{_name}y").CountAsync());
 
         await WriteAsync("a", new() { Team = _name, Age = 200, Tags = $"{_name}x" });
