@@ -25,7 +25,7 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
     {
         if (await MayWriteAsync(token))
         {
-            if (!_hasSearched && Codecs.IsCompiled) AddDeclared();
+            if (!_hasSearched) AddDeclared();
             _hasSearched = true;
             await Codecs.Names.SaveAllAsync(token);
         }

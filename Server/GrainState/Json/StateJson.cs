@@ -37,11 +37,11 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
 
     private async Task LookUpAsync(UnknownName[] unknown, CancellationToken token)
     {
-        foreach (IGrouping<ClassMembers, UnknownName> some in unknown.GroupBy(name => name.Class))
+        foreach (IGrouping<FormerNames, UnknownName> some in unknown.GroupBy(name => name.Class))
         {
             var rows = new List<ClassRow>();
             foreach (ClassRow own in some.Key.Rows) rows.Add(await Codecs.Names.ReadAsync(own, token));
-            foreach (UnknownName name in some) some.Key.Settle(name.Name, rows);
+            foreach (UnknownName name in some) some.Key.Settle(name.Name, [.. rows]);
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         state = default;
         try
         {
-            state = (T?)(Codecs.IsCompiled ? reader.Read(typeof(T)) : Codecs.Json.Read(stored.Span, typeof(T)));
+            state = (T?)(Codecs.IsCompiled ? reader.Read(typeof(T)) : reader.ReadWholeByJsonNet(typeof(T)));
         }
         catch (Exception) when (reader.Unknown.Length > 0)
         {
@@ -72,6 +72,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     private byte[] WriteAndCheck(object? state, Type declared)
     {
         byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
+        MemberRenamer.NoteClasses(Codecs, json, declared);
         try
         {
             Codecs.Json.Read(json, declared);

@@ -19,7 +19,7 @@ internal sealed class Description
     {
         if (value is null) return "null";
         Type type = value.GetType();
-        bool hasIdentity = value is IShape || (value is Array { Rank: 1, Length: > 0 } && type != typeof(byte[]))
+        bool hasIdentity = value is IShape || value is Array { Length: > 0 } or ArrayList or NameValueCollection
             || type.Name is "List`1" or "Dictionary`2" or "HashSet`1" or "Queue`1"
                 or "Stack`1" or "Collection`1" or "ConcurrentQueue`1";
         if (hasIdentity && !_seen.TryAdd(value, _seen.Count)) return $"#{_seen[value]}";

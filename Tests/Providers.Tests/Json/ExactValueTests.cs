@@ -1,3 +1,4 @@
+using System.Collections;
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
 
@@ -56,7 +57,78 @@ public sealed class ExactValueTests(SharedCluster cluster)
         Assert.Throws<InvalidDataException>(() => _silo.Read<Box<Dictionary<object, int>>>(damaged));
     }
 
+    [Fact]
+    public void A_value_that_only_equals_the_default_reads_back()
+    {
+        AssertKept(0.00m, value => value.Scale);
+        AssertKept(-0.0, double.IsNegative);
+        AssertKept(-0f, float.IsNegative);
+        AssertKept(new DateTime(0, DateTimeKind.Utc), value => value.Kind);
+        AssertKept(DateTimeOffset.MinValue.ToOffset(TimeSpan.FromHours(1)), value => value.Offset);
+        AssertKept(new Labelled(0, "none"), value => value.Label);
+        Assert.Empty(_silo.Warnings);
+
+        void AssertKept<T, TPart>(T value, Func<T, TPart> partOf)
+        {
+            Assert.NotEqual(partOf(default!), partOf(value));
+            Assert.Equal(partOf(value), partOf(_silo.Copy(new Box<T> { Value = value }).Value!));
+            Assert.Equal(partOf(value), partOf(_silo.Copy<List<Positional<T>>>([new(value, null)])[0].Value));
+            Assert.Equal(default, _silo.ReadOld<Box<T>>(_silo.Write(new Box<T> { Value = value })).Value);
+            Assert.Equal(_silo.WriteOld(new Box<T>()), _silo.Write(new Box<T>()));
+        }
+    }
+
+    [Fact]
+    public void The_default_replaces_an_initial_value_that_only_equals_it() =>
+        Assert.Equal((0, 2), (_silo.Copy(new Till { Cash = 0 }).Cash.Scale, _silo.Copy(new Till()).Cash.Scale));
+
+    [Fact]
+    public void An_edit_by_hand_wins_over_a_value_that_only_equals_the_default() => Assert.Equal(5, _silo.Read<Till>(
+        _silo.Write(new Till()).Replace("\"$defaults\":\"Cash\"", "\"Cash\":5", StringComparison.Ordinal)).Cash);
+
+    [Fact]
+    public void A_value_that_only_equals_the_default_and_cannot_be_kept_is_logged_once()
+    {
+        for (int i = 0; i < 2; i++) _silo.Write(new Box<Unserialized> { Value = new(-0.0) });
+        Assert.Matches(@"Box.*\.Value.*equals the default", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public void Bytes_and_untyped_lists_stay_shared()
+    {
+        AssertShared(new byte[] { 1, 2 });
+        AssertShared(new ArrayList { "a" });
+        AssertShared(new ArrayList { 1.5m });
+        AssertShared(new[,] { { 1 }, { 2 } });
+        Assert.Empty(_silo.Warnings);
+
+        void AssertShared<T>(T list) where T : class
+        {
+            Twins<T> copy = _silo.Copy(new Twins<T>(list, list));
+            Assert.Same(copy.First, copy.Second);
+            Assert.Equal(Description.Of(list), Description.Of(copy.Second));
+        }
+    }
+
     public sealed class Unlisted;
+
+    public record struct Unserialized(double Number);
+
+    /// <summary>Its label does not count for equality.</summary>
+    [GenerateSerializer]
+    public readonly record struct Labelled(int Number, string? Label)
+    {
+        public bool Equals(Labelled other) => Number == other.Number;
+
+        public override int GetHashCode() => Number;
+    }
+
+    [GenerateSerializer]
+    public sealed class Till
+    {
+        [Id(0)]
+        public decimal Cash { get; set; } = 0.00m;
+    }
 
     /// <summary>Its constructor has a parameter that matches no member.</summary>
     [GenerateSerializer]

@@ -1,4 +1,7 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Providers.Tests.Shapes;
@@ -92,6 +95,67 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Assert.Equal(3, (await ReadAsync<Hidden<int>>("""{"Shown":3}""")).Shown);
     }
 
+    [Fact]
+    public async Task A_value_that_only_equals_the_default_follows_its_member()
+    {
+        await SaveOtherAsync(typeof(Box<>), (0, "Price"));
+        string json = _silo.Write(new Box<decimal> { Value = 0.00m }).Replace("Value\"", "Price\"", StringComparison.Ordinal);
+        Assert.Equal(2, (await ReadAsync<Box<decimal>>(json)).Value.Scale);
+    }
+
+    [Fact]
+    public async Task With_an_own_resolver_a_renamed_member_keeps_its_value_and_a_removed_one_is_logged()
+    {
+        var silo = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = new OwnResolver(), _silo.Service);
+        await SaveOtherAsync(typeof(Box<>), (0, "Content"), (1, "Count"));
+        await SaveOtherAsync(typeof(Cell), (-1, "Column"));
+        const string Json = """{"Content":{"a":[{"Column":1,"Y":2,"Z":3}]},"Number":4,"Count":5}""";
+        for (int i = 0; i < 2; i++)
+        {
+            var read = silo.Read<Box<Dictionary<string, Cell[]>>>(Json);
+            Assert.Equal((new Cell(1, 2), 4), (read.Value!["a"][0], read.Number));
+        }
+        Assert.Equal(["'Count'", "'Z'"], silo.Warnings.Select(warning => Regex.Match(warning, "'.*?'").Value).Order());
+    }
+
+    [Fact]
+    public async Task A_class_that_Json_NET_handles_keeps_its_renamed_members_and_those_of_its_parts()
+    {
+        await SaveOtherAsync(typeof(Demanding), (0, "Before"), (2, "Total"));
+        await SaveOtherAsync(typeof(Box<>), (0, "Content"));
+        Demanding read = await ReadAsync<Demanding>("""{"Before":"a","Part":{"Content":3,"Gone":1},"$defaults":"Total"}""");
+        Assert.Equal(("a", 3, 0), (read.Name, read.Part!.Value, read.Sum));
+        Assert.Contains("'Gone'", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_class_that_Json_NET_handles_is_still_read_if_an_id_has_got_another_type()
+    {
+        await SaveOtherAsync(typeof(Demanding), (2, "Label"));
+        Assert.Equal(9, (await ReadAsync<Demanding>("""{"Name":"a","Label":"x"}""")).Sum);
+        Assert.Contains("'Label'", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task Extension_data_takes_any_number_of_unknown_members_but_no_renamed_one()
+    {
+        await SaveOtherAsync(typeof(Open), (0, "Before"));
+        Open read = await ReadAsync<Open>($"{{{string.Concat(Enumerable.Range(0, 1100).Select(n => $"\"m{n}\":1,"))}\"Before\":2}}");
+        Assert.Equal((2, 1100), (read.After, read.Others.Count));
+        Assert.Empty(_silo.Warnings);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_by_Json_NET_stores_the_names_of_all_classes_in_the_state(bool hasOwnResolver)
+    {
+        var silo = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = hasOwnResolver ? new OwnResolver() : null);
+        silo.Write(new Demanding { Part = new() });
+        await silo.Json.Codecs.Names.SaveAsync(default);
+        Assert.Equal(2, await cluster.Store.CountAsync(KeyRange.Prefix(ProviderKeys.Prefix("classes", silo.Service))));
+    }
+
     private async Task<T> ReadAsync<T>(string json) =>
         (await _silo.Json.DeserializeAsync<T>(new BinaryData(json), default))!;
 
@@ -115,6 +179,24 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [GenerateSerializer]
+    public sealed class Demanding
+    {
+        [Id(0), JsonProperty(Required = Required.Always)] public string Name { get; set; } = "";
+
+        [Id(1)] public Box<int>? Part { get; set; }
+
+        [Id(2)] public int Sum { get; set; } = 9;
+    }
+
+    [GenerateSerializer]
+    public sealed class Open
+    {
+        [Id(0)] public int After { get; set; }
+
+        [Id(1), JsonExtensionData] public Dictionary<string, object> Others { get; } = [];
+    }
+
+    [GenerateSerializer]
     public abstract class Part;
 
     [GenerateSerializer]
@@ -126,4 +208,6 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public interface IUntouchedGrain : IGrainWithIntegerKey;
 
     public sealed class UntouchedGrain : Grain<Box<List<Part>>>, IUntouchedGrain;
+
+    private sealed class OwnResolver : DefaultContractResolver;
 }

@@ -18,8 +18,11 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
     public static object? ReadValue(ref Utf8JsonReader json, BinaryValues binary) =>
         json.Read() && ReadBytes(ref json) is { } bytes ? binary.Read(bytes) : null;
 
-    public override void Write(StateWriter writer, object value, Codec declared) =>
+    public override void Write(StateWriter writer, object value, Codec declared)
+    {
+        writer.NoteList(value, writer.Output.Length);
         Write(writer.Output, Name.Quoted, (byte[])value);
+    }
 
     public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing) =>
         ReadBytes(ref json);

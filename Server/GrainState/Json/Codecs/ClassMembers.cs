@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
@@ -7,10 +6,7 @@ namespace Orleans.Raft.Server;
 internal sealed class ClassMembers
 {
     private readonly JsonObjectContract _contract;
-    private readonly Dictionary<(string Class, int Id), MemberCodec> _byId = [];
-
-    // The names that were looked up in the store. Null stands for a member that is gone.
-    private readonly ConcurrentDictionary<string, MemberCodec?> _settled = new();
+    private readonly Dictionary<string, MemberCodec> _byName;
 
     public ClassMembers(JsonObjectContract contract, StateCodecs codecs, ObjectMaker maker)
     {
@@ -19,13 +15,7 @@ internal sealed class ClassMembers
             .Select(member => MemberCodec.Create(contract, member, codecs))];
         foreach (MemberCodec member in All) member.InitialComparer = new(() => maker.InitialComparerOf(member));
         Computed = Array.FindAll(All, member => member.IsComputed);
-        Rows = MemberIds.RowsOf(contract);
-        foreach (ClassRow row in Rows)
-        {
-            foreach ((int id, string name) in row.Names)
-                _byId[(row.Class, id)] = Array.Find(All, one => one.Name == name)!;
-            codecs.Names.Add(row);
-        }
+        (_byName, Former) = (All.ToDictionary(member => member.Name), codecs.Classes.NamesOf(contract));
     }
 
     /// <summary>In the order in which they are written.</summary>
@@ -33,8 +23,7 @@ internal sealed class ClassMembers
 
     public MemberCodec[] Computed { get; }
 
-    /// <summary>The present names of the ids, for the class and each of its base classes.</summary>
-    public ClassRow[] Rows { get; }
+    public FormerNames Former { get; }
 
     /// <summary>Finds the member that has exactly this name.</summary>
     /// <param name="next">Where the search begins; it moves behind the member.</param>
@@ -61,10 +50,10 @@ internal sealed class ClassMembers
 
     /// <param name="member">The member that has the name's id; null if none has.</param>
     /// <returns>False until the name has been looked up.</returns>
-    public bool TryFindRenamed(string name, out MemberCodec? member) => _settled.TryGetValue(name, out member);
-
-    /// <param name="stored">The class's rows, as read after the state that has the name.</param>
-    public void Settle(string name, IEnumerable<ClassRow> stored) => _settled[name] = stored
-        .SelectMany(row => row.Names.Where(one => one.Name == name).TakeLast(1).Select(one => (row.Class, one.Id)))
-        .Select(_byId.GetValueOrDefault).FirstOrDefault();
+    public bool TryFindRenamed(string name, out MemberCodec? member)
+    {
+        bool isKnown = Former.TryFind(name, out string? present);
+        member = present is null ? null : _byName.GetValueOrDefault(present);
+        return isKnown;
+    }
 }

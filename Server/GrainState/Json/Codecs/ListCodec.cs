@@ -57,10 +57,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
     {
         WrittenList first = writer.Lists[list];
         if (first.IsOpen && !(Grows && writer.CanKeep)) throw writer.Refuse(list, "It contains itself.");
-        // A private field with [Id] is often the same list as the public property in front of it.
-        if (!first.IsOpen && writer.IsAtMember && first.Owner == writer.Owner && writer.Member!.Name.StartsWith('#'))
-            return true;
-        writer.Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", sameAs: first.Offset);
+        writer.KeepSame(first, writer.Output.Length);
         if (first.IsOpen) writer.Output.Add("{\"$type\":\"$same\"}"u8);
         return !first.IsOpen;
     }

@@ -9,6 +9,10 @@ namespace Orleans.Raft.Server;
 /// <summary>One member of a class.</summary>
 internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
 {
+    /// <summary>Begins the name of an extra member that holds a value like <c>0.00m</c>, in Orleans' binary format.
+    /// Json.NET leaves such a value out, because it equals the default.</summary>
+    public const string ExactPrefix = "$exact:";
+
     public JsonProperty Property => property;
 
     public string Name => property.PropertyName!;
@@ -45,6 +49,9 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
 
     public abstract void SetDefault(object target);
 
+    /// <summary>Whether a value equals the default of the member's type, but can be told from it.</summary>
+    public abstract bool IsAlmostDefault(object? value);
+
     public override string ToString() => $"{owner.CreatedType}.{property.UnderlyingName}";
 }
 
@@ -70,7 +77,11 @@ internal sealed class MemberCodec<T> : MemberCodec
         if (_get is null || Property.ShouldSerialize?.Invoke(target) == false) return false;
         T value = _get(target);
         bool isDefault = IsDefault(value);
-        if (isDefault && _omitsDefault) return Property.Writable;
+        if (isDefault && _omitsDefault)
+        {
+            if (!IsExactDefault(value)) KeepAlmostDefault(writer, value!);
+            return Property.Writable;
+        }
         writer.Output.Add(_label);
         if (Property.Converter is { } converter && value is not null)
             writer.WriteByJsonNet(value, typeof(T), converter);
@@ -81,16 +92,19 @@ internal sealed class MemberCodec<T> : MemberCodec
 
     public override void Set(object target, object? value)
     {
-        if (!_omitsDefault || (value is not null && !(value is T typed && IsDefault(typed))))
+        if (!_omitsDefault || (value is not null && !(value is T typed && IsDefault(typed) && IsExactDefault(typed))))
             Property.ValueProvider!.SetValue(target, value);
     }
 
     public override void SetDefault(object target)
     {
         // The setter may refuse null, so it is called only if needed.
-        if (Property.Writable && _get is not null && !IsDefault(_get(target)))
-            Property.ValueProvider!.SetValue(target, _default);
+        if (Property.Writable && _get is not null && _get(target) is var value
+            && !(IsDefault(value) && IsExactDefault(value))) Property.ValueProvider!.SetValue(target, _default);
     }
+
+    public override bool IsAlmostDefault(object? value) =>
+        default(T) is not null && value is T typed && IsDefault(typed) && !IsExactDefault(typed);
 
     private static Func<object, T> CompileGetter(JsonProperty property)
     {
@@ -104,6 +118,25 @@ internal sealed class MemberCodec<T> : MemberCodec
 
     private bool IsDefault(T value) =>
         _default is null ? value is null : EqualityComparer<T>.Default.Equals(value, _default);
+
+    /// <param name="value">Equals the default.</param>
+    private bool IsExactDefault(T value) => default(T) is null || StructValues.AreSame(value, _default);
+
+    private void KeepAlmostDefault(StateWriter writer, object value)
+    {
+        if (IsComputed || writer.IsComputed) return;
+        // An application's converter alone decides what is stored.
+        if (Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false }
+            || writer.Codecs.Binary.TryWrite(value, out _) is not { } exact)
+        {
+            writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
+            return;
+        }
+        writer.Output.Add(',');
+        writer.Output.AddString(ExactPrefix + Name);
+        writer.Output.Add(':');
+        writer.Output.AddBase64(exact);
+    }
 
     private void WriteNested(StateWriter writer, object target, object? value)
     {

@@ -16,6 +16,9 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     private object?[]? _arguments;
     private List<(Step Step, MemberCodec Member, object? Value)>? _later;
 
+    // The members whose stored values only equal their defaults. They are in $defaults too, for version 0.3.0.
+    private List<MemberCodec>? _almostDefault;
+
     private enum Step
     {
         Set,
@@ -35,14 +38,14 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
             else if (json.ValueSpan.SequenceEqual("$defaults"u8)) ReadDefaults(ref json);
             else ReadOther(ref json);
         }
-        if (_found + _members.Computed.Length < _members.All.Length && _members.Rows is not []) ReadFormerlyStored();
+        if (_found + _members.Computed.Length < _members.All.Length && _members.Former.Rows is not []) ReadFormerlyStored();
         if (_arguments is not null) Construct();
         codec.Call(codec.Contract.OnDeserializedCallbacks, _target);
         return _target;
     }
 
     /// <summary>A missing class is never skipped: the error tells how to get its value back.</summary>
-    private static bool IsMismatch(Exception failure) =>
+    public static bool IsMismatch(Exception failure) =>
         failure is Newtonsoft.Json.JsonException && failure.GetBaseException() is not MissingClassException;
 
     private void Construct()
@@ -95,7 +98,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
             else if (member is { IsComputed: true }) TryFindRenamed(member.Name, out member);
             if (member is null) continue;
             _found++;
-            Do(Step.SetDefault, member, null);
+            if (_almostDefault?.Contains(member) != true) Do(Step.SetDefault, member, null);
         }
     }
 
@@ -112,8 +115,26 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         if (name is "$id" or "$type" or "$values") throw new JsonException($"{name} is not in its usual place.");
         json.Read();
         int offset = reader.OffsetOf(ref json);
+        if (name.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal) && json.TokenType == JsonTokenType.String
+            && json.TryGetBytesFromBase64(out byte[]? exact)) ReadAlmostDefault(name[MemberCodec.ExactPrefix.Length..], exact);
         json.Skip();
         if (!isKnown && TryFindRenamed(name, out member)) ReadRenamed(name, member, offset);
+    }
+
+    /// <summary>A value that an edit by hand has given the member wins.</summary>
+    private void ReadAlmostDefault(string name, byte[] exact)
+    {
+        if (!_members.Has(name, out MemberCodec? member) || member is { IsComputed: true }) TryFindRenamed(name, out member);
+        if (member is null || reader.FindMember(head, name) > 0) return;
+        try
+        {
+            if (reader.Codecs.Binary.Read(exact) is var value && member.Declared.Type.IsInstanceOfType(value))
+                Take(member, value);
+        }
+        catch (InvalidDataException failure)
+        {
+            reader.Codecs.Log.Loses($"{member}", failure.Message.TrimEnd('.'));
+        }
     }
 
     /// <summary>A member that is renamed often leaves a getter with its old name behind.</summary>
@@ -146,7 +167,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     {
         if (!_members.TryFindRenamed(name, out member))
         {
-            reader.AddUnknown(new(_members, name));
+            reader.AddUnknown(new(_members.Former, name));
             return false;
         }
         if (member is not null && reader.FindMember(head, member.Name) is not null) member = null;
@@ -161,6 +182,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
 
     private void Take(MemberCodec member, object? value)
     {
+        if (member.IsAlmostDefault(value)) (_almostDefault ??= []).Add(member);
         if (_arguments is not null && member.Parameter >= 0) _arguments[member.Parameter] = value;
         else if (member.Property.Writable) Do(Step.Set, member, value);
     }

@@ -40,7 +40,8 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
                 WriteUnreadable(writer, value, declared, failure);
                 return;
             }
-            if (!value.GetType().IsValueType || !value.Equals(copy))
+            MemberRenamer.NoteClasses(codecs, json, declared.Type);
+            if (!value.GetType().IsValueType || !StructValues.HaveSameFields(value, copy))
                 KeepLoss(writer, value, copy, json, declared.Type, mayBeBinary);
         }
         writer.WriteByJsonNet(value, declared.Type);
@@ -65,8 +66,11 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {
+        int offset = writer.Output.Length;
         if (contract is JsonLinqContract && declared.IsFreeForm) writer.WriteByJsonNet(value, declared.Type);
         else WriteChecked(writer, value, declared, _mayBeBinary);
+        if (contract is JsonArrayContract && value is ICollection and not (ValueType or IList { IsReadOnly: true })
+            && !writer.IsReferenced(writer, value)) writer.NoteList(value, offset);
     }
 
     public override bool TryReadPlain(ref Utf8JsonReader json, out object? value)

@@ -24,6 +24,7 @@ internal sealed class StateCodecs
         Binary = new(services.GetRequiredService<Serializer>());
         Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
         Names = new(services, Log);
+        Classes = new(Json.Settings, Names);
     }
 
     /// <summary>False if the application's settings leave all states to Json.NET.</summary>
@@ -36,6 +37,8 @@ internal sealed class StateCodecs
     public StateJsonLog Log { get; }
 
     public MemberNames Names { get; }
+
+    public StoredClasses Classes { get; }
 
     public Codec Of(Type type) => _byType.GetOrAdd(type, static (type, codecs) => codecs.Create(type), this);
 

@@ -48,9 +48,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         catch (JsonException)
         {
             // Json.NET accepts more, such as the comments of an edit by hand.
-            return codecs.Json.Read(stored.Span, declared);
+            return ReadWholeByJsonNet(declared);
         }
     }
+
+    public object? ReadWholeByJsonNet(Type declared) => ReadRenamed(stored.Span, declared, references: null, existing: null);
 
     /// <param name="existing">The member's initial value, if that is to be filled.</param>
     public object? Read(ref Utf8JsonReader json, Codec declared, object? existing = null)
@@ -61,7 +63,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             && declared.Type.IsInstanceOfType(value))
         {
             json.Skip();
-            return Track(value);
+            return Track(value, start);
         }
         if (json.TokenType == JsonTokenType.Null && declared is not ConvertedCodec { IsOrleans: false }) return null;
         if (json.TokenType != JsonTokenType.StartObject)
@@ -72,7 +74,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         int depth = json.CurrentDepth;
         object? read = ReadObject(ref json, declared, new ValueHead(start, 0, exact), existing);
         while (json.CurrentDepth > depth) json.Read();
-        return Track(read ?? codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, existing: existing));
+        return Track(read ?? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing), start);
     }
 
     /// <summary>Reads a value that was skipped.</summary>
@@ -96,8 +98,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         ref Utf8JsonReader json, Codec declared, object? existing, JsonConverter? converter = null)
     {
         int start = OffsetOf(ref json);
+        bool hasMembers = converter is null && json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
         json.Skip();
-        return codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, converter, existing);
+        return hasMembers
+            ? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing)
+            : codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, converter, existing);
     }
 
     /// <summary>Reads an item of a collection.</summary>
@@ -146,14 +151,18 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     public void AddUnknown(UnknownName name) => (_unknown ??= []).Add(name);
 
+    /// <inheritdoc cref="FindMember(ReadOnlySpan{byte}, string)"/>
+    public int? FindMember(ValueHead head, string name) =>
+        FindMember(stored.Span[head.Start..], name) is var offset && offset > 0 ? head.Start + offset : offset;
+
     /// <summary>Finds the value of a stored object's member.</summary>
     /// <returns>Its offset; zero if <c>$defaults</c> names it; null if the object lacks it.</returns>
-    public int? FindMember(ValueHead head, string name)
+    public static int? FindMember(ReadOnlySpan<byte> text, string name)
     {
-        Utf8JsonReader json = Open(stored.Span[head.Start..]);
+        Utf8JsonReader json = Open(text);
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
-            if (json.ValueTextEquals(name) && json.Read()) return head.Start + (int)json.TokenStartIndex;
+            if (json.ValueTextEquals(name) && json.Read()) return (int)json.TokenStartIndex;
             bool isDefaults = json.ValueTextEquals("$defaults"u8);
             json.Skip();
             if (isDefaults && TextOf(ref json)?.Split(',').Contains(name) == true) return 0;
@@ -203,10 +212,28 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     private ReadOnlySpan<byte> TextFrom(int start, ref Utf8JsonReader json) =>
         stored.Span[start..(_origin + (int)json.BytesConsumed)];
 
-    private object? Track(object? value)
+    private object? Track(object? value, int start)
     {
-        if (value is System.Collections.ICollection) _collections.Add(value);
+        if (value is System.Collections.ICollection) AddCollection(new ValueHead(start, Id: 0, Exact: null), value);
         return value;
+    }
+
+    private object? ReadRenamed(ReadOnlySpan<byte> text, Type declared, IReferenceResolver? references, object? existing)
+    {
+        var renamer = new MemberRenamer(codecs, this);
+        try
+        {
+            if (renamer.Rename(text, declared) is { } renamed)
+                return codecs.Json.Read(renamed, declared, references, existing: existing);
+        }
+        catch (Exception failure) when (_unknown is null && ObjectReader.IsMismatch(failure))
+        {
+            // An id now belongs to a member of another type. Any other failure comes again.
+            object? read = codecs.Json.Read(text, declared, references, existing: existing);
+            foreach ((Type owner, string name) in renamer.Renamed) codecs.Log.Drops(owner, name);
+            return read;
+        }
+        return codecs.Json.Read(text, declared, references, existing: existing);
     }
 
     /// <summary>Takes <c>$id</c> and <c>$type</c> only once, so a dictionary can have such keys.</summary>
@@ -245,5 +272,3 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 /// <param name="Start">Its offset in the state.</param>
 /// <param name="Id">Its <c>$id</c>, or zero.</param>
 internal readonly record struct ValueHead(int Start, int Id, ExactValue? Exact);
-
-internal readonly record struct UnknownName(ClassMembers Class, string Name);

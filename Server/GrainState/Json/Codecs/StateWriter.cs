@@ -159,6 +159,21 @@ internal sealed class StateWriter : IReferenceResolver
         else Codecs.Log.Loses(Place, loss);
     }
 
+    /// <summary>Keeps that the list at an offset is the same object as an earlier one.</summary>
+    public void KeepSame(WrittenList first, int offset)
+    {
+        // A private field with [Id] is often the same list as the public property in front of it.
+        if (!first.IsOpen && IsAtMember && first.Owner == Owner && Member!.Name.StartsWith('#')) return;
+        Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
+    }
+
+    /// <summary>Tracks a mutable list that has been written in one piece.</summary>
+    public void NoteList(object list, int offset)
+    {
+        if (!IsComputed && list is not Array { Length: 0 } && !Lists.TryAdd(list, new(offset, Owner, IsOpen: false)))
+            KeepSame(Lists[list], offset);
+    }
+
     public ArgumentException Refuse(object value, string reason) =>
         new($"'{Place}' holds a {value.GetType()} that could not be read back, so nothing was written. {reason}");
 

@@ -18,6 +18,11 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         if (_logged.TryAdd((owner, name), true)) LogDrops(logger, owner, name);
     }
 
+    public void CannotRename(Type state, string reason)
+    {
+        if (_logged.TryAdd((state, "$"), true)) LogCannotRename(logger, state, reason);
+    }
+
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
 
     [LoggerMessage(520, LogLevel.Warning, "'{Member}' is stored, but will not read back exactly: {Loss}. See 'The "
@@ -31,4 +36,8 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
     [LoggerMessage(522, LogLevel.Warning, "The names of a class's members are not stored, so a member that is renamed "
         + "later loses its value. {Reason}")]
     private static partial void LogCannotSave(ILogger logger, string reason);
+
+    [LoggerMessage(530, LogLevel.Warning, "A stored {Class} is not standard JSON, so its renamed or removed members are "
+        + "not found. {Reason}")]
+    private static partial void LogCannotRename(ILogger logger, Type @class, string reason);
 }
