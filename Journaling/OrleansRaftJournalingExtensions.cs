@@ -28,6 +28,7 @@ public static class OrleansRaftJournalingExtensions
     /// <param name="name">Grains use the default. Like the service id, the name is part of every key.</param>
     public static ISiloBuilder AddOrleansRaftJournalStorage(this ISiloBuilder builder, string name = DefaultName)
     {
+        TestedAlpha.Require(typeof(IJournalStorage).Assembly, typeof(DurableJobsOptions).Assembly);
         ProviderServices.RequireStore(builder);
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
