@@ -20,7 +20,8 @@ internal sealed class ConfiguredStreams : IProviderBuilder<ISiloBuilder>, IProvi
 
     private static Action<OrleansRaftStreamOptions> Binding(IConfigurationSection section)
     {
-        section.RefuseKeysExcept([.. typeof(OrleansRaftStreamOptions).GetProperties().Select(option => option.Name)]);
+        section.RefuseKeysExcept([.. typeof(OrleansRaftStreamOptions).GetProperties().Select(option => option.Name)
+            .Except([nameof(OrleansRaftStreamOptions.IsOutage)])]);
         return section.Bind;
     }
 }

@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Providers.Streams.Common;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Seeds;
 using Orleans.Raft.Streaming;
 using Orleans.Runtime.Providers;
 using Orleans.Streams;
@@ -41,7 +42,8 @@ public static class OrleansRaftStreamExtensions
     /// Lets a client publish to the silos' stream provider of this name, and subscribe to its streams. If no silo has
     /// the provider under the client's service id, publishing throws <see cref="OrleansConfigurationException"/>.
     /// </summary>
-    /// <param name="configure">A client uses only <c>Queues</c>, and only if no silo has stored that number yet.</param>
+    /// <param name="configure">A client uses only <c>IsOutage</c>, and <c>Queues</c> if no silo has stored that number
+    /// yet.</param>
     public static IClientBuilder AddOrleansRaftStreams(this IClientBuilder builder, string name,
         Action<OrleansRaftStreamOptions>? configure = null,
         Action<IClusterClientPersistentStreamConfigurator>? configureOrleans = null)
@@ -86,6 +88,11 @@ public static class OrleansRaftStreamExtensions
         services.AddKeyedSingleton(name,
             (provider, _) => new QueueAdapter(provider, provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, DeliveryFilter>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, IncomingFilter>());
+        services.AddKeyedSingleton(name, (provider, _) => new Announcements(
+            provider.GetRequiredService<IClusterManifestProvider>(),
+            Announcement.KeyOf(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, name)));
+        services.AddSingleton(OrleansTie.CheckOf(StreamTies.All));
         return true;
     }
 
@@ -112,10 +119,6 @@ public static class OrleansRaftStreamExtensions
             // The agent waits inside its call for messages. This period counts only while it registers a new stream.
             options.GetQueueMsgsTimerPeriod = TimeSpan.FromMilliseconds(4);
         });
-        // The agent warns of each repeated call, and of each call without an event. The provider has its own messages.
-        services.Configure<LoggerFilterOptions>(options =>
-            options.Rules.Insert(
-                0, new LoggerFilterRule(null, $"Orleans.Streams.{name.Split('*')[0]}", LogLevel.Error, null)));
     }
 
     private sealed class Backoff : IMessageDeliveryBackoffProvider

@@ -13,8 +13,11 @@ internal sealed record EventRow(StreamName Stream, DateTimeOffset Published, byt
     public Guid? OnlyFor { get; init; }
 
     /// <summary>For a row without events: whether a subscriber that is known already may have chosen a new position.
-    /// </summary>
+    /// For a row with events, see <see cref="CarriesLetter"/>.</summary>
     public bool AsksAll { get; init; }
+
+    /// <summary>Whether a dead letter waits for this row's delivery; see <see cref="ResentLetters"/>.</summary>
+    public bool CarriesLetter => AsksAll && Events.Length > 0;
 
     public static EventRow Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => RowFormat.Read(key, row,
         static reader => new EventRow(

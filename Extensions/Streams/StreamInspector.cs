@@ -55,14 +55,25 @@ public sealed class StreamInspector(IKeyValueStore store)
         }
     }
 
-    /// <summary>Sends a dead letter again, to its subscriber alone and after the stream's later events.</summary>
+    /// <summary>
+    /// Sends a dead letter again, to its subscriber alone and after the stream's later events. The letter stays until
+    /// it is delivered, so it stays for good if that subscription has ended.
+    /// </summary>
     /// <returns>False if the dead letter no longer exists.</returns>
     public Task<bool> ResendAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
-        RemoveAsync(letter, resends: true, cancellationToken);
+        LettersOf(letter).SendAsync(letter.Id, toAll: false, cancellationToken);
+
+    /// <summary>
+    /// Sends a dead letter to all present subscribers of its stream, even to those that have had the event. The letter
+    /// stays until one of them has it.
+    /// </summary>
+    /// <returns>False if the dead letter no longer exists.</returns>
+    public Task<bool> RepublishAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
+        LettersOf(letter).SendAsync(letter.Id, toAll: true, cancellationToken);
 
     /// <summary>Deletes a dead letter; false if it no longer exists.</summary>
     public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
-        RemoveAsync(letter, resends: false, cancellationToken);
+        LettersOf(letter).DeleteAsync(letter.Id, cancellationToken);
 
     /// <summary>When the first row from a sequence number on was published; null if there is no such row.</summary>
     internal static async Task<DateTimeOffset?> FindTimeAsync(StoreQueue queue, long first, CancellationToken token)
@@ -81,20 +92,10 @@ public sealed class StreamInspector(IKeyValueStore store)
         return null;
     }
 
-    private Task<bool> RemoveAsync(DeadLetter letter, bool resends, CancellationToken token)
+    private ResentLetters LettersOf(DeadLetter letter)
     {
         ArgumentNullException.ThrowIfNull(letter);
-        QueueRowKeys keys = new StreamKeys(letter.Service, letter.Provider).Queue(letter.Queue);
-        byte[] key = ProviderKeys.Encode(keys.DeadLetters + letter.Id);
-        return store.TransactAsync(async transaction =>
-        {
-            if (await transaction.ReadAsync(key, ColumnFamily.Default, token) is not { } row) return false;
-            transaction.Delete(key);
-            if (resends)
-                transaction.Put(ProviderKeys.Encode($"{keys.Outbox}resent/{row.Version:x16}-{letter.Id}"),
-                    DeadLetterRow.Decode(key, row.Value).Row);
-            return true;
-        }, token);
+        return new(store, new StreamKeys(letter.Service, letter.Provider).Queue(letter.Queue));
     }
 
     private IAsyncEnumerable<StreamLayout> LayoutsAsync(CancellationToken token) => store

@@ -27,6 +27,9 @@ internal sealed class QueueRowKeys(string prefix)
 
     public string DeadLetters => prefix + "dead/";
 
+    /// <summary>Holds the markers of <see cref="ResentLetters"/>.</summary>
+    public string Resent => prefix + "resent/";
+
     public KeyRange Segments => KeyRange.Prefix(prefix + "segments/");
 
     /// <summary>The key of the <see cref="ReaderRecord"/>.</summary>

@@ -13,7 +13,9 @@ internal sealed class Announcement(IOptions<ClusterOptions> cluster, string prov
 {
     private const string Prefix = "orleans-raft-streams/";
 
-    /// <summary>The silos of 0.4.0 and later have at least this value in the property <c>orleans-raft-level</c>.</summary>
+    /// <summary>
+    /// The silos of 0.4.0 and later have at least this value in the property <c>orleans-raft-level</c>.
+    /// </summary>
     private const int FirstLevel = 3;
 
     public static GrainType PubSubGrain { get; } = GrainType.Create("pubsubrendezvous");
@@ -31,7 +33,8 @@ internal sealed class Announcement(IOptions<ClusterOptions> cluster, string prov
     /// <summary>Whether a silo may have providers that it does not name, as those of 0.3.0 do.</summary>
     public static bool IsMissingIn(GrainManifest silo) => silo.Grains.ContainsKey(PubSubGrain) && !In(silo).Any()
         && !silo.Grains.Values.Any(grain =>
-            int.TryParse(grain.Properties.GetValueOrDefault("orleans-raft-level"), out int level) && level >= FirstLevel);
+            int.TryParse(grain.Properties.GetValueOrDefault("orleans-raft-level"), out int level)
+                && level >= FirstLevel);
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {

@@ -30,7 +30,8 @@ internal sealed class ProviderCheck(IClusterManifestProvider manifests)
             if (!hasOldSilos || runtime.Time.GetElapsedTime(began) >= StartTime)
             {
                 IEnumerable<string> others = silos.SelectMany(Announcement.In).Select(named => named.Value);
-                throw Refusal(service, provider, hasOldSilos ? others.Concat(await ListReadAsync(store, runtime)) : others);
+                throw Refusal(service, provider,
+                    hasOldSilos ? others.Concat(await ListReadAsync(store, runtime)) : others);
             }
             await runtime.DelayAsync(StartTime / 20, CancellationToken.None);
         }

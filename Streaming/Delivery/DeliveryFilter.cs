@@ -4,7 +4,7 @@ namespace Orleans.Raft.Streaming;
 
 /// <summary>
 /// Takes part in three of Orleans' own calls. A provider learns in no other way whether a subscriber has taken an
-/// event, or why not. The interfaces are internal to Orleans, so the methods are known by their names.
+/// event, or why not. The interfaces are internal to Orleans; <see cref="StreamTies"/> has their signatures.
 /// </summary>
 internal sealed class DeliveryFilter(IServiceProvider services) : IOutgoingGrainCallFilter
 {
@@ -12,27 +12,32 @@ internal sealed class DeliveryFilter(IServiceProvider services) : IOutgoingGrain
     {
         switch (context.MethodName)
         {
-            case "DeliverBatch" when ArgumentOf(context, 2) is Offer offer:
+            case "DeliverBatch" when context.ArgumentAt(2) is Offer offer:
                 return offer.Cursor.Calls.SendAsync(context, offer);
             // The agent would stop the whole queue until a new subscriber has answered this, and the subscriber would
             // have no cursor meanwhile. A subscriber also answers a delivery with its position, so this is not needed.
             case "GetSequenceToken" when context.SourceContext?.GetComponent<QueueCache>() is not null:
                 context.Result = null;
                 return Task.CompletedTask;
-            case "RegisterConsumer" when ArgumentOf(context, 1) is QualifiedStreamId stream
-                && services.GetKeyedService<Publisher>(stream.ProviderName) is { } publisher:
-                return RegisterAsync(context, publisher, stream.StreamId);
+            // Otherwise the pub-sub grain's silo writes the row.
+            case "RegisterConsumer" when context.ArgumentAt(1) is QualifiedStreamId stream
+                && services.GetKeyedService<Announcements>(stream.ProviderName) is { Era: null }:
+                return RegisterAsync(context, services.GetRequiredKeyedService<Publisher>(stream.ProviderName), stream);
             default:
                 return context.Invoke();
         }
     }
-
-    private static object? ArgumentOf(IOutgoingGrainCallContext context, int index) =>
-        context.Request.GetArgumentCount() > index ? context.Request.GetArgument(index) : null;
 
     private static async Task RegisterAsync(IOutgoingGrainCallContext context, Publisher publisher, StreamId stream)
     {
         await context.Invoke();
         await publisher.WakeAsync(stream.ToName(), asksAll: false);
     }
+}
+
+internal static class CallArguments
+{
+    /// <summary>Null if the call has fewer arguments, as an application's method of the same name may.</summary>
+    public static object? ArgumentAt(this IGrainCallContext context, int index) =>
+        context.Request.GetArgumentCount() > index ? context.Request.GetArgument(index) : null;
 }

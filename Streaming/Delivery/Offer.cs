@@ -12,6 +12,8 @@ namespace Orleans.Raft.Streaming;
 internal sealed class Offer(SubscriberCursor cursor, StreamSequenceToken token, QueuedRow? row, Serializer serializer)
     : IBatchContainer
 {
+    public const string HasNoEvent = "This call has no event, so no filter applies to it.";
+
     public SubscriberCursor Cursor => cursor;
 
     public QueuedRow? Row => row;
@@ -28,8 +30,7 @@ internal sealed class Offer(SubscriberCursor cursor, StreamSequenceToken token, 
 
     /// <remarks>The agent makes the call if this throws, so no filter can hold back an offer without events.</remarks>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>() =>
-        (row ?? throw new InvalidOperationException("This call has no event, so no filter applies to it."))
-            .Content.Events
+        (row ?? throw new InvalidOperationException(HasNoEvent)).Content.Events
             .Select(bytes => Tuple.Create((T)serializer.Deserialize<object>(bytes)!, SequenceToken));
 
     public bool ImportRequestContext() => false;

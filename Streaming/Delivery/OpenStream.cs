@@ -31,6 +31,8 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
 
     public List<SubscriberCursor> Cursors { get; } = [];
 
+    public SubscriberList Subscribers { get; } = new();
+
     /// <summary>The positions that an earlier reader stored for subscriptions, until their cursors have taken them.
     /// </summary>
     public Dictionary<Guid, EventPosition>? Stored { get; private set; }
@@ -50,7 +52,7 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     public bool AsksNewCursors => _hasToldQuestion;
 
     /// <summary>Where a cursor begins that the agent makes now; null if the agent knows of all events.</summary>
-    public EventPosition? Unclaimed => _told is { } told ? EventPosition.Earlier(_untold, told) : _untold;
+    public EventPosition? Unclaimed => Earlier(Earlier(_untold, _told), Subscribers.HeldFrom);
 
     /// <summary>The first position that some subscriber may lack; null if all have everything.</summary>
     public EventPosition? FirstUndelivered => Cursors.Where(cursor => cursor.IsBehind)
@@ -104,9 +106,16 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     /// <summary>Returns the token with which the agent starts the cursors of a stream that is new to it.</summary>
     public StreamToken Tell(string provider, long nextSequence)
     {
-        (_told, _untold, _hasToldQuestion, _hasUntoldQuestion) = (_untold, null, _hasUntoldQuestion, false);
+        (_told, _untold) = (Earlier(_untold, Subscribers.HeldFrom), null);
+        (_hasToldQuestion, _hasUntoldQuestion) = (_hasUntoldQuestion, false);
         return Notice = StreamToken.Before(provider, name, _told ?? new EventPosition(nextSequence));
     }
+
+    /// <summary>Ends a hold. If the agent lacks the stream, it has yet to make the new subscribers' cursors.</summary>
+    public void Release(EventPosition held) => _untold = EventPosition.Earlier(_untold, held);
+
+    /// <summary>Makes the cursors of the next notice call their subscribers, which may want to rewind.</summary>
+    public void AskNewCursors() => Ask(all: false);
 
     public void NoteClaimed() => (_told, _hasToldQuestion) = (null, false);
 
@@ -146,6 +155,9 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
         }
         return low;
     }
+
+    private static EventPosition? Earlier(EventPosition? one, EventPosition? other) =>
+        other is { } given ? EventPosition.Earlier(one, given) : one;
 
     private void Ask(bool all)
     {

@@ -1,6 +1,5 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Streaming;
 
@@ -17,18 +16,29 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     // After a refusal, events go one by one up to here, to find the one that is refused.
     private EventPosition _singlyUntil;
     private long? _failingSince;
-    private long _refusedSince;
+    private DateTimeOffset _refusedSince;
     private int _refusals;
+
+    // The rows up to here were in the queue while the last dead letter was refused, and have waited for it.
+    private long _waitedThrough;
 
     private ProviderRuntime Runtime => cache.Queue.Runtime;
 
     public int BatchEvents { get; private set; } = 4;
 
-    /// <summary>Makes one call. If it throws, the agent waits and calls this again with the same offer.</summary>
+    /// <summary>Serves one call of the agent. If it throws, the agent waits and calls this again with the same offer.
+    /// </summary>
     public async Task SendAsync(IOutgoingGrainCallContext call, Offer offer)
     {
         cursor.Identify(((GuidId)call.Request.GetArgument(0)!).Guid);
-        (EventBatch batch, EventPosition end) = Fill(offer.Row);
+        // After a dead letter, a call without events moves the subscriber past it. That also ends the agent's backoff.
+        if (!await TrySendAsync(call, offer, offer.Row)) await TrySendAsync(call, offer, first: null);
+    }
+
+    /// <returns>False if the call's event has become a dead letter.</returns>
+    private async Task<bool> TrySendAsync(IOutgoingGrainCallContext call, Offer offer, QueuedRow? first)
+    {
+        (EventBatch batch, EventPosition end) = Fill(first);
         (offer.SequenceToken, offer.IfSkipped) = (cache.TokenBefore(cursor.Stream, end), null);
         call.Request.SetArgument(2, batch);
         bool asks = cursor.MustAsk;
@@ -36,31 +46,32 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         long began = Runtime.Time.GetTimestamp();
         try
         {
-            if (batch.Count > 0) SetContext(offer.Row!.Content.Context);
-            await call.Invoke().WaitAsync(cache.CallsEnded);
+            if (batch.Count > 0) SetContext(first!.Content.Context);
+            if (cursor.Subscription != Subscribers.StandIn) await call.Invoke().WaitAsync(cache.CallsEnded);
+            else call.Result = batch.Count == 0 ? null : throw WhyUnmapped();
         }
         catch (Exception failure)
         {
             cursor.MustAsk |= asks;
-            if (!cache.Queue.Stopping.IsCancellationRequested)
-                await HandleAsync(failure, call.TargetId, offer, batch, end);
-            throw;
+            if (cache.Queue.Stopping.IsCancellationRequested || cursor.IsDisposed
+                || !await HandleAsync(failure, call.TargetId, first, batch, end)) throw;
+            return false;
         }
         (_failingSince, _refusals) = (null, 0);
         // A subscriber that is at another position answers with that, and the agent makes a new cursor.
-        if (cursor.IsTurnedDown = call.Result is not null) return;
+        if (cursor.IsTurnedDown = call.Result is not null) return true;
+        if (batch.Count > 0) await SettleAsync(first!.Content);
         offer.IsAccepted = true;
         cursor.Advance(end);
         if (Runtime.Time.GetElapsedTime(began) > CallTime) BatchEvents = Math.Max(1, BatchEvents / 2);
         else if (batch.Count >= BatchEvents) BatchEvents = Math.Min(MostBatchEvents, BatchEvents * 2);
+        return true;
     }
 
-    /// <summary>Whether the subscriber, or something that it called, could not be reached.</summary>
-    private static bool IsOutage(Exception? failure) => failure is TimeoutException or OperationCanceledException
-        or OrleansMessageRejectionException or SiloUnavailableException or ConnectionFailedException
-        or ClientNotAvailableException or GatewayTooBusyException or LimitExceededException
-        or UnavailableException or OutcomeUnknownException
-        || (failure is not null && IsOutage(failure.InnerException));
+    /// <summary>A stand-in that is about to be replaced must not make dead letters.</summary>
+    private Exception WhyUnmapped() => cursor.Stream.Subscribers.Found?.Unmapped is { } unmapped
+        ? new InvalidOperationException(unmapped.Reason)
+        : new TimeoutException("The implicit subscribers are being added.");
 
     private (EventBatch Batch, EventPosition End) Fill(QueuedRow? first)
     {
@@ -70,6 +81,8 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         int bytes = 0;
         foreach (QueuedRow row in first is null || first.Sequence < end.Sequence ? [] : cursor.RowsFrom(first))
         {
+            // A dead letter that is sent again gets a call of its own, whose outcome decides whether it stays.
+            if (row != first && (row.Content.CarriesLetter || first!.Content.CarriesLetter)) break;
             // The agent has applied the filter to the first row only, and one call has one request context.
             if (row != first && (isSingle || cache.HasFilter || events.Count >= BatchEvents || bytes >= MostBatchBytes
                 || !row.Content.Context.AsSpan().SequenceEqual(first!.Content.Context))) break;
@@ -94,8 +107,8 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             RequestContext.Set(key, value);
     }
 
-    private async Task HandleAsync(Exception failure, GrainId subscriber, Offer offer, EventBatch batch,
-        EventPosition end)
+    /// <summary>Notes a failed call, and returns whether its only event must become a dead letter.</summary>
+    private bool IsGivenUp(Exception failure, GrainId subscriber, QueuedRow? first, EventBatch batch, EventPosition end)
     {
         if (_failingSince is null)
             StreamLog.NotDelivered(cache.Queue.Logger, subscriber, cursor.Stream.Name, failure.Message);
@@ -105,18 +118,63 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         if (failure is ClientNotAvailableException
             && (!subscriber.IsClient() || Runtime.Time.GetElapsedTime(_failingSince.Value) < cache.ClientTimeout))
             throw new TimeoutException(failure.Message, failure);
-        if (IsOutage(failure) || batch.Count == 0) return;
+        if (failure is ClientNotAvailableException)
+        {
+            StreamLog.Dropped(cache.Queue.Logger, subscriber, cursor.Stream.Name);
+            StreamMetrics.CountDroppedSubscriber(cache.Queue);
+        }
+        // The exception of a failed activation, or of a subscriber of 0.3.0, has not been judged on the subscriber's
+        // host.
+        if (Outages.IsKnown(failure) || Outages.AskApplication(cache.Queue.Publisher, failure) == true)
+        {
+            _waitedThrough = 0;
+            return false;
+        }
+        if (batch.Count == 0) return false;
         if (_singlyUntil.IsBefore(end)) _singlyUntil = end;
-        if (batch.Count > 1) return;
-        if (_refusals++ == 0) _refusedSince = Runtime.Time.GetTimestamp();
-        if (_refusals < LeastRefusals || Runtime.Time.GetElapsedTime(_refusedSince) < cache.Queue.Options.DeadLetterAfter)
-            return;
+        if (batch.Count > 1) return false;
+        DateTimeOffset now = Runtime.Now;
+        if (_refusals++ == 0)
+        {
+            // The producer's clock may be ahead.
+            DateTimeOffset published = first!.Content.Published < now ? first.Content.Published : now;
+            if (first.Sequence > _waitedThrough) _refusedSince = now;
+            else if (published > _refusedSince) _refusedSince = published;
+        }
+        return _refusals >= LeastRefusals && now - _refusedSince >= cache.Queue.Options.DeadLetterAfter;
+    }
 
+    /// <returns>True if the failure has made the call's event a dead letter.</returns>
+    private async Task<bool> HandleAsync(
+        Exception failure, GrainId subscriber, QueuedRow? first, EventBatch batch, EventPosition end)
+    {
+        if (!IsGivenUp(failure, subscriber, first, batch, end)) return false;
         (EventPosition position, byte[] refused) = batch.First;
-        EventRow alone = offer.Row!.Content with { Events = [refused], OnlyFor = cursor.Subscription };
+        EventRow alone = first!.Content with { Events = [refused], OnlyFor = cursor.Subscription, AsksAll = false };
         await cache.Queue.SetAsideAsync(
             position, cursor.Subscription, $"{cursor.Stream.Name}", $"{subscriber}", alone.Encode(), failure);
-        (_failingSince, _refusals) = (null, 0);
+        await SettleAsync(first.Content);
+        (_failingSince, _refusals, _waitedThrough) = (null, 0, cache.Index.Read.Sequence);
         cursor.Advance(end);
+        return true;
+    }
+
+    /// <summary>Deletes the dead letter that a row has carried, if it has. The subscriber will not take the row again.
+    /// </summary>
+    private async Task SettleAsync(EventRow row)
+    {
+        while (row.CarriesLetter)
+        {
+            try
+            {
+                await new ResentLetters(cache.Queue.Store, cache.Queue.Keys).SettleAsync(row, cache.CallsEnded);
+                return;
+            }
+            catch (KeyValueException failure)
+            {
+                StreamLog.Paused(cache.Queue.Logger, $"A subscriber of {cursor.Stream.Name}", failure.Message, null);
+                await Runtime.DelayAsync(TimeSpan.FromSeconds(1), cache.Queue.Stopping);
+            }
+        }
     }
 }

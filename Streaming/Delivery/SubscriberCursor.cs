@@ -35,6 +35,9 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     /// <summary>Whether the subscriber has answered the last call with another position.</summary>
     public bool IsTurnedDown { get; set; }
 
+    /// <summary>Whether the subscription has ended, or has another cursor now.</summary>
+    public bool IsDisposed { get; private set; }
+
     public SubscriberCalls Calls => _calls ??= new SubscriberCalls(cache, this);
 
     public bool IsBehind => MustAsk || _first is not null || _error is not null || Next.Sequence < stream.CachedFrom
@@ -71,7 +74,9 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     {
         List<QueuedRow> rows = row.Sequence >= stream.CachedFrom ? stream.Rows : _page?.Rows ?? [];
         int at = OpenStream.IndexOf(rows, row.Sequence);
-        return at < rows.Count && rows[at].Sequence == row.Sequence ? rows.Skip(at) : [row];
+        return at < rows.Count && rows[at].Sequence == row.Sequence
+            ? rows.Skip(at).TakeWhile(next => next.Sequence == row.Sequence || !stream.Subscribers.Holds(next))
+            : [row];
     }
 
     public bool MoveNext()
@@ -105,12 +110,16 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     {
     }
 
-    public void Dispose() => cache.Remove(this);
+    public void Dispose()
+    {
+        IsDisposed = true;
+        cache.Remove(this);
+    }
 
     private Offer? NextOffer()
     {
         Advance(new EventPosition(cache.Index.Removed.Sequence + 1));
-        if (FindRow() is { } row)
+        if (FindRow() is { } row && !stream.Subscribers.Holds(row))
         {
             Advance(new EventPosition(row.Sequence));
             var end = new EventPosition(row.Sequence + 1);

@@ -24,6 +24,12 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
 
     public StreamSequenceToken SequenceToken => _progress;
 
+    public string Provider => _progress.Provider;
+
+    /// <summary>Whether the subscriber's side has asked for the events, which it does only for an observer.</summary>
+    [field: NonSerialized]
+    public bool WasRead { get; private set; }
+
     public int Count => _events.Count;
 
     public (EventPosition Position, byte[] Bytes) First =>
@@ -31,9 +37,12 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
 
     public void Add(EventPosition position, byte[] bytes) => _events.Add((position.Sequence, position.Index, bytes));
 
-    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>() => _events.Select(stored => Tuple.Create(
-        (T)_serializer.Deserialize<object>(stored.Bytes)!,
-        (StreamSequenceToken)_progress.At(new(stored.Sequence, stored.Index))));
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
+    {
+        WasRead = true;
+        return _events.Select(stored => Tuple.Create((T)_serializer.Deserialize<object>(stored.Bytes)!,
+            (StreamSequenceToken)_progress.At(new(stored.Sequence, stored.Index))));
+    }
 
     /// <summary>The call itself carries the context.</summary>
     public bool ImportRequestContext() => false;

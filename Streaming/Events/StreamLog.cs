@@ -16,9 +16,6 @@ internal static partial class StreamLog
         + "published, because the store could not be reached. {Reason}")]
     public static partial void NotWoken(ILogger logger, StreamName stream, string reason);
 
-    [LoggerMessage(540, LogLevel.Warning, "A subscriber of {Stream} may get no events. {Reason}")]
-    public static partial void NotServed(ILogger logger, StreamName stream, string reason);
-
     [LoggerMessage(403, LogLevel.Warning, "{Queue} pauses, and goes on in a second. {Reason}")]
     public static partial void Paused(ILogger logger, string queue, string reason, Exception? unexpected);
 
@@ -38,4 +35,23 @@ internal static partial class StreamLog
     [LoggerMessage(407, LogLevel.Warning, "{Grain} was deactivated with {Count} staged events. They appear only if "
         + "their state was written to a grain storage of Orleans.Raft.")]
     public static partial void LeftStaged(ILogger logger, GrainId grain, int count);
+
+    [LoggerMessage(540, LogLevel.Warning, "A subscriber of {Stream} may get no events. {Reason}")]
+    public static partial void NotServed(ILogger logger, StreamName stream, string reason);
+
+    [LoggerMessage(541, LogLevel.Warning, "The events of {Stream} wait, because its subscriptions cannot be read from "
+        + "the pub-sub storage. Other streams continue. {Reason}")]
+    public static partial void NotLookedUp(ILogger logger, StreamName stream, string reason);
+
+    [LoggerMessage(542, LogLevel.Warning, "The reader of {Stream} may learn late of a changed subscription, because "
+        + "the store did not take the notice. {Reason}")]
+    public static partial void NotAnnounced(ILogger logger, StreamName stream, string reason);
+
+    [LoggerMessage(543, LogLevel.Error, "The option IsOutage of the streams '{Provider}' has thrown. The defaults "
+        + "decide instead.")]
+    public static partial void NotClassified(ILogger logger, string provider, Exception mistake);
+
+    [LoggerMessage(544, LogLevel.Warning, "The client {Subscriber} has been gone for ClientDropTimeout. Its "
+        + "subscription to {Stream} ends, and it will not get the events that wait for it.")]
+    public static partial void Dropped(ILogger logger, GrainId subscriber, StreamName stream);
 }

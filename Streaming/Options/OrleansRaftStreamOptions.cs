@@ -23,9 +23,17 @@ public sealed class OrleansRaftStreamOptions
 
     /// <summary>
     /// How long a subscriber may keep refusing an event before that becomes a dead letter. It gets at least three
-    /// attempts. Default 1 minute.
+    /// attempts. The time that an event has waited behind another refused one counts too. Default 1 minute.
     /// </summary>
     public TimeSpan DeadLetterAfter { get; set; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Says whether a subscriber's exception is an outage, which never makes a dead letter. It is asked on the
+    /// subscriber's host, for the exception and then for its inner ones, until it returns true or false. If it returns
+    /// null for all, these are outages: timeouts, failed connections, transient errors of databases, the HTTP statuses
+    /// 408, 429 and 502 to 504, and a store that is unavailable or full. Default none.
+    /// </summary>
+    public Func<Exception, bool?>? IsOutage { get; set; }
 
     /// <summary>
     /// How often a queue's progress is stored: 10 ms to 1 minute. After a crash, the events of this time may be

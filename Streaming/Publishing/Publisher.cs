@@ -12,7 +12,7 @@ namespace Orleans.Raft.Streaming;
 /// <summary>Writes the events of one provider to its queues. Thread-safe.</summary>
 internal sealed class Publisher(IServiceProvider services, string provider)
 {
-    private const int MostStreamIdBytes = 1024;
+    public const int MostStreamIdBytes = 1024;
 
     /// <summary>The index's rows need this much.</summary>
     private const int LeastValueBytes = 128 << 10;

@@ -11,6 +11,8 @@ internal static class StreamMetrics
     private static readonly Counter<long> s_deadLetters = s_meter.CreateCounter<long>("raft.stream_dead_letters",
         "{event}");
     private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>("raft.stream_losses", "{loss}");
+    private static readonly Counter<long> s_droppedSubscribers =
+        s_meter.CreateCounter<long>("raft.stream_dropped_subscribers", "{subscriber}");
 
     /// <param name="oldest">When the oldest undelivered event was published; null if there is none.</param>
     public static void Note(QueueContext queue, DateTimeOffset? oldest, int waiting) =>
@@ -21,6 +23,8 @@ internal static class StreamMetrics
     public static void CountDeadLetter(QueueContext queue) => s_deadLetters.Add(1, TagsOf(queue));
 
     public static void CountLoss(QueueContext queue) => s_losses.Add(1, TagsOf(queue));
+
+    public static void CountDroppedSubscriber(QueueContext queue) => s_droppedSubscribers.Add(1, TagsOf(queue));
 
     private static Meter CreateMeter()
     {

@@ -1,4 +1,6 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.KeyValue;
 using Orleans.Streams;
@@ -55,7 +57,12 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
     /// <remarks>An agent asks for its cache and then for its receiver, in one turn.</remarks>
     public IQueueCache CreateQueueCache(QueueId queueId)
     {
-        var receiver = new QueueReceiver(services, publisher, _queues!, (int)queueId.GetNumericId());
+        var subscriptions = new AgentSubscriptions(services, Name, Agent);
+        var receiver = new QueueReceiver(services, publisher, _queues!, (int)queueId.GetNumericId(), subscriptions);
+        ((FieldInfo)StreamTies.AgentPubSub.Member!)
+            .SetValue(Agent, new AgentPubSub(subscriptions.PubSub, receiver.Cache));
+        var logger = (FieldInfo)StreamTies.AgentLogger.Member!;
+        if (logger.GetValue(Agent) is ILogger own and not AgentLogger) logger.SetValue(Agent, new AgentLogger(own));
         Agent.SetComponent(receiver);
         Agent.SetComponent(receiver.Cache);
         return receiver.Cache;

@@ -23,7 +23,8 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
     private Task _loop = Task.CompletedTask;
     private CancellationTokenRegistration? _agentStop;
 
-    public QueueReceiver(IServiceProvider services, Publisher publisher, Queues queues, int number)
+    public QueueReceiver(IServiceProvider services, Publisher publisher, Queues queues, int number,
+        ISubscriptions subscriptions)
     {
         _time = publisher.Runtime.Time;
         _callsEnded = new(Timeout.InfiniteTimeSpan, _time);
@@ -33,6 +34,7 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
             HasFilter = services.GetKeyedService<IStreamFilter>(publisher.Provider) is not null,
             ClientTimeout = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout,
             CallsEnded = _callsEnded.Token,
+            Subscriptions = subscriptions,
         };
         _reader = new QueueReader(Cache, services.GetRequiredService<ILocalSiloDetails>().Name);
     }

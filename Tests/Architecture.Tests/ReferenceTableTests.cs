@@ -29,7 +29,8 @@ public class ReferenceTableTests
             "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
         ["Testing.Library"] = ["Server", "Client.Library", "Microsoft.Orleans.TestingHost"],
-        ["Streaming"] = ["Extensions", "Seeds", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
+        ["Streaming"] =
+            ["Extensions", "Grains.Interfaces", "Seeds", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
         ["Journaling"] = ["Server", "Microsoft.Orleans.Journaling", "Microsoft.Orleans.DurableJobs"],
         ["EventSourcing"] = ["Server", "Microsoft.Orleans.EventSourcing"],
         ["Migration"] = ["Server", "StackExchange.Redis"],

@@ -6,7 +6,8 @@ internal sealed class StreamsCommand : ShellCommand
 {
     public override string Name => "streams";
 
-    public override string Usage => "streams [dead [PROVIDER]|resend PROVIDER ID|discard PROVIDER ID]";
+    public override string Usage =>
+        "streams [dead [PROVIDER]|resend PROVIDER ID|republish PROVIDER ID|discard PROVIDER ID]";
 
     public override string Summary => "Shows the lag of each stream queue; lists, sends again or deletes dead letters.";
 
@@ -14,9 +15,11 @@ internal sealed class StreamsCommand : ShellCommand
         queue service= provider= number= silo= lag_seconds= behind= waiting_streams= bytes= dead_letters= losses=
         dead provider= id= time= stream= subscriber= reason=
         The ID all stands for every dead letter of the provider.
+        resend sends a letter to its own subscriber, and republish to all present subscribers of its stream.
+        A letter stays in the list until it is delivered.
         """;
 
-    public override IReadOnlyList<string> Verbs => ["dead", "resend", "discard"];
+    public override IReadOnlyList<string> Verbs => ["dead", "resend", "republish", "discard"];
 
     public override (int Min, int Max) ArgumentCount => (0, 3);
 
@@ -28,9 +31,12 @@ internal sealed class StreamsCommand : ShellCommand
         string? provider = arguments.Count > 1 ? arguments[1].ToText("the provider") : null;
         if (arguments[0].Equals("dead"u8) && arguments.Count < 3)
             return ListDeadLettersAsync(streams, provider, context.Output, cancellationToken);
-        bool resends = arguments[0].Equals("resend"u8);
-        return arguments.Count == 3 && (resends || arguments[0].Equals("discard"u8))
-            ? RemoveAsync(streams, provider!, arguments[2], resends, context.Output, cancellationToken)
+        Func<DeadLetter, CancellationToken, Task<bool>>? handle = arguments[0].Equals("resend"u8) ? streams.ResendAsync
+            : arguments[0].Equals("republish"u8) ? streams.RepublishAsync
+            : arguments[0].Equals("discard"u8) ? streams.DiscardAsync
+            : null;
+        return arguments.Count == 3 && handle is not null
+            ? HandleAsync(streams, arguments, handle, context.Output, cancellationToken)
             : throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: {Usage}");
     }
 
@@ -79,16 +85,18 @@ internal sealed class StreamsCommand : ShellCommand
         output.EndList($"({count} dead letters)");
     }
 
-    private static async Task RemoveAsync(
-        StreamInspector streams, string provider, Word word, bool resends, ShellOutput output, CancellationToken token)
+    private static async Task HandleAsync(StreamInspector streams, CommandArguments arguments,
+        Func<DeadLetter, CancellationToken, Task<bool>> handle, ShellOutput output, CancellationToken token)
     {
+        (string provider, Word word) = (arguments[1].ToText("the provider"), arguments[2]);
+        bool resends = !arguments[0].Equals("discard"u8);
         string id = word.ToText("the id");
         long count = 0;
         // A letter that is sent again may come back while this runs, so the list is read first.
         foreach (DeadLetter letter in await streams.GetDeadLettersAsync(provider, token)
             .Where(letter => id == "all" || letter.Id == id).ToListAsync(token))
         {
-            if (await (resends ? streams.ResendAsync(letter, token) : streams.DiscardAsync(letter, token))) count++;
+            if (await handle(letter, token)) count++;
         }
         if (count == 0 && id != "all")
             throw new ShellException("BadArgument",

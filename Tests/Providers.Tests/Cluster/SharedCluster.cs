@@ -24,6 +24,9 @@ public sealed class SharedCluster : IAsyncLifetime
     public const string ShortLived = "short-lived";
     public const string OnlyOnClient = "only-on-client";
 
+    /// <summary>The messages of exceptions that the option <c>IsOutage</c> knows.</summary>
+    public const string SaysOutage = "an outage", SaysRefusal = "a refusal";
+
     private static readonly KvClientOptions Patient = new() { Timeout = TimeSpan.FromSeconds(25) };
 
     public InProcessTestCluster Cluster { get; private set; } = null!;
@@ -58,7 +61,7 @@ public sealed class SharedCluster : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Cluster = Build(3, silo => silo
-            .AddOrleansRaftStreams(Streams, Quick)
+            .AddOrleansRaftStreams(Streams, Quick).AddOrleansRaftStreams(Streams, Judge)
             .AddOrleansRaftStreams(Uncached, Quick).AddOrleansRaftStreams(Uncached, options => options.CacheBytes = 0)
             .AddOrleansRaftStreams(Filtered, Quick).AddStreamFilter<MultiplesFilter>(Filtered)
             .AddOrleansRaftStreams(Small, Quick)
@@ -68,7 +71,7 @@ public sealed class SharedCluster : IAsyncLifetime
             .UseOrleansRaftDurableJobs().AddOrleansRaftEventStoreAsDefault(options => options.SnapshotEvery = 10)
             .AddOrleansRaftEventStore("truncating", options => (options.SnapshotEvery, options.KeepEvents) = (10, 3)),
             client => Array.ForEach([Streams, Uncached, Filtered, Small, ShortLived, OnlyOnClient],
-                name => client.AddOrleansRaftStreams(name)));
+                name => client.AddOrleansRaftStreams(name, Judge)));
         await Cluster.DeployAsync();
     }
 
@@ -90,6 +93,9 @@ public sealed class SharedCluster : IAsyncLifetime
         }.RunAsync(input, output);
         return Encoding.UTF8.GetString(output.ToArray()).TrimEnd();
     }
+
+    private static void Judge(OrleansRaftStreamOptions options) =>
+        options.IsOutage = failure => failure.Message switch { SaysOutage => true, SaysRefusal => false, _ => null };
 
     private sealed class MultiplesFilter : IStreamFilter
     {

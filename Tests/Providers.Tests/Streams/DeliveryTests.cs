@@ -70,7 +70,8 @@ public sealed class DeliveryTests(SharedCluster cluster)
         IAsyncStream<int> stream = cluster.NewStream<int>(SharedCluster.Filtered);
         Recorder<int> even = new(), thirds = new();
         await stream.SubscribeAsync(even, token: null, filterData: "..");
-        await Task.WhenAll(Enumerable.Range(1, 20).Select(number => stream.OnNextAsync(number)));
+        await stream.OnNextAsync(1);
+        await Task.WhenAll(Enumerable.Range(2, 19).Select(number => stream.OnNextAsync(number)));
         Assert.Equal(Enumerable.Range(1, 10).Select(n => 2 * n), await even.NextAsync(10));
         await stream.SubscribeAsync(thirds, StreamSubscriptionStartPosition.EarliestAvailable, filterData: "...");
         Assert.Equal([3, 6, 9, 12, 15, 18], await thirds.NextAsync(6));
@@ -128,6 +129,7 @@ public sealed class DeliveryTests(SharedCluster cluster)
         picky.Before = _ => Task.CompletedTask;
         Assert.Equal("(1 dead letters sent again)", await cluster.RunAsync($"streams resend events {letter.Id}"));
         Assert.Equal([5], await picky.NextAsync(1));
+        await Wait.UntilAsync(async () => (await LettersOfAsync(stream)).Count == 0);
         Assert.False(await _inspector.ResendAsync(letter));
         Assert.StartsWith("ERR BadArgument", await cluster.RunAsync($"streams discard events {letter.Id}"));
         await stream.OnNextAsync(10);

@@ -1,0 +1,45 @@
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>The private names of Orleans that streams depend on. CONTRIBUTING.md says what each is for.</summary>
+internal static class StreamTies
+{
+    private const string Agent = "Orleans.Streams.PersistentStreamPullingAgent, Orleans.Streaming";
+    private const string PubSubGrain = "Orleans.Streams.IPubSubRendezvousGrain, Orleans.Streaming";
+    private const string Subscriber = "Orleans.Streams.IStreamConsumerExtension, Orleans.Streaming";
+    private const string Runtime = "Orleans.Streams.IStreamProviderRuntime, Orleans.Streaming";
+
+    public static OrleansTie AgentPubSub { get; } = new(Agent, "IStreamPubSub pubSub");
+
+    public static OrleansTie AgentLogger { get; } = new(Agent, "ILogger logger");
+
+    public static OrleansTie AddSubscriber { get; } =
+        new(Agent, "Task AddSubscriber_Impl(GuidId, QualifiedStreamId, GrainId, String, StreamSequenceToken)");
+
+    public static OrleansTie RemoveSubscriber { get; } =
+        new(Agent, "Void RemoveSubscriber_Impl(GuidId, QualifiedStreamId)");
+
+    public static OrleansTie GetPubSub { get; } = new(Runtime, "IStreamPubSub PubSub(StreamPubSubType)");
+
+    public static OrleansTie GetPubSubGrain { get; } = new("Orleans.Streams.GrainBasedPubSubRuntime, Orleans.Streaming",
+        "IPubSubRendezvousGrain GetRendezvousGrain(QualifiedStreamId)");
+
+    public static OrleansTie GetConsumers { get; } =
+        new(PubSubGrain, "Task`1 DiagGetConsumers(QualifiedStreamId, CancellationToken)");
+
+    public static OrleansTie[] All { get; } =
+    [
+        AgentPubSub, AgentLogger, AddSubscriber, RemoveSubscriber, GetPubSub, GetPubSubGrain, GetConsumers,
+        new(Agent, "Void LogWarningFailedToDeliverMessage(GuidId, QualifiedStreamId, Exception)"),
+        new(PubSubGrain, "Task RegisterConsumer(GuidId, QualifiedStreamId, GrainId, String, CancellationToken)"),
+        new(PubSubGrain, "Task UnregisterConsumer(GuidId, QualifiedStreamId, CancellationToken)"),
+        new(PubSubGrain, "Task`1 GetAllSubscriptions(QualifiedStreamId, GrainId, CancellationToken)"),
+        new(Subscriber,
+            "Task`1 DeliverBatch(GuidId, QualifiedStreamId, IBatchContainer, StreamHandshakeToken, CancellationToken)"),
+        new(Subscriber, "Task`1 GetSequenceToken(GuidId, CancellationToken)"),
+        new("Orleans.Streams.StreamConsumer`1, Orleans.Streaming", "Void LogDebugResumeToken(StreamSequenceToken)"),
+        new("Orleans.Streams.PubSubRendezvousGrain, Orleans.Streaming"),
+        new("Orleans.Streams.PubSubGrainState, Orleans.Streaming"),
+    ];
+}

@@ -1,0 +1,42 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Journaling;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+using Orleans.Raft.Streaming;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>The checks of Orleans' private names and versions.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class TieTests(SharedCluster cluster)
+{
+    [Fact]
+    public void Silos_and_clients_check_the_ties_when_they_start()
+    {
+        Assert.All([.. StreamTies.All, .. ServerTies.All], (OrleansTie tie) => Assert.NotNull(tie.Member));
+        Assert.All([cluster.Silo, cluster.Client.ServiceProvider], host => Assert.Contains(
+            host.GetServices<IConfigurationValidator>(), check => check.GetType().DeclaringType == typeof(OrleansTie)));
+    }
+
+    [Theory]
+    [InlineData("Orleans.Streams.Gone, Orleans.Streaming", null)]
+    [InlineData("Orleans.Streams.IStreamConsumerExtension, Orleans.Streaming",
+        "Task`1 GetSequenceToken(CancellationToken, GuidId)")]
+    public void An_Orleans_that_lacks_a_tie_is_refused_with_the_tested_versions(string type, string? signature)
+    {
+        var refusal = Assert.Throws<OrleansConfigurationException>(
+            OrleansTie.CheckOf([.. StreamTies.All, new(type, signature)]).ValidateConfiguration);
+        Assert.Contains($"tested with Orleans {OrleansTie.TestedVersions}", refusal.Message);
+        Assert.EndsWith($": {(signature is null ? type : $"{signature} in {type}")}.", refusal.Message);
+    }
+
+    [Fact]
+    public void The_tested_versions_name_the_Orleans_of_these_tests() =>
+        Assert.Contains(System.Diagnostics.FileVersionInfo.GetVersionInfo(typeof(IClusterClient).Assembly.Location)
+            .ProductVersion!.Split(' ')[0].TrimEnd('.'), OrleansTie.TestedVersions.Split(", "));
+
+    [Fact]
+    public void Journaling_refuses_every_version_but_the_tested_alpha() => Assert.Contains(TestedAlpha.Version,
+        Assert.Throws<OrleansConfigurationException>(() =>
+            TestedAlpha.Require(typeof(IClusterClient).Assembly)).Message);
+}
