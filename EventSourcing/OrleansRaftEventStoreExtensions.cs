@@ -7,6 +7,7 @@ using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
+using Orleans.Serialization.TypeSystem;
 
 // Orleans has no section for log consistency providers, so this one has a type of its own in the nearest section.
 [assembly: RegisterProvider(ProviderSection.Type + "EventStore", "Journaling", "Silo",
@@ -35,7 +36,8 @@ public static class OrleansRaftEventStoreExtensions
         builder.AddStateStorageBasedLogConsistencyProvider(name);
         builder.Services.AddKeyedSingleton<ILogViewAdaptorFactory>(name, (services, _) => new EventStore(
             services.GetStore(), new GrainKeys("events", services.GetCluster().ServiceId, name),
-            services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>()));
+            services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>(),
+            services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services)));
         return builder;
     }
 

@@ -60,41 +60,57 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
         int generation, int start, int end, [EnumeratorCancellation] CancellationToken token = default)
     {
-        if (start >= end) yield break;
-        await foreach (KeyValueEntry row in
-            store.ScanAsync(EventKey(generation, start), EventKey(generation, end), default, token))
+        await foreach (ReadOnlyMemory<byte> stored in ReadKeptAsync(generation, start, end, token))
         {
-            if (!row.Key.Span.SequenceEqual(EventKey(generation, start))) break;
             start++;
-            yield return row.Value;
+            yield return stored;
         }
         if (start < end)
             throw new InvalidOperationException($"The event {start} of '{prefix}' is no longer stored. KeepEvents has "
                 + "removed it, or the log was cleared.");
     }
 
-    /// <summary>The last snapshot of the present generation: the state after so many events.</summary>
-    public async Task<(int Count, byte[]? State)> ReadSnapshotAsync()
+    /// <summary>Like <see cref="ReadAsync"/>, but ends before the first event that is no longer stored.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadKeptAsync(
+        int generation, int start, int end, [EnumeratorCancellation] CancellationToken token = default)
+    {
+        if (start >= end) yield break;
+        await foreach (KeyValueEntry row in
+            store.ScanAsync(EventKey(generation, start), EventKey(generation, end), default, token))
+        {
+            if (!row.Key.Span.SequenceEqual(EventKey(generation, start++))) break;
+            yield return row.Value;
+        }
+    }
+
+    /// <summary>The last snapshot of the present generation; null if it has none.</summary>
+    public async Task<Snapshot?> ReadSnapshotAsync()
     {
         byte[] key = SnapshotKey(Head.Generation);
-        return (await _records.ReadAsync(key, CancellationToken.None))?.Value is { } row
-            ? RowFormat.Read(key, row, static reader => (reader.ReadInt32(), reader.ReadRun()))
-            : default;
+        for (Guid? passed = null; (await _records.ReadAsync(key, CancellationToken.None))?.Value is { } record;)
+        {
+            var snapshot = Snapshot.Decode(key, record);
+            byte[] shapeKey = ShapeKey(Head.Generation);
+            if ((await _records.ReadAsync(shapeKey, CancellationToken.None))?.Value is not { } stored) return snapshot;
+            var row = ShapeRow.Decode(shapeKey, stored);
+            if (row.Record == ShapeRow.HashOf(record)) return snapshot with { Shape = row.Shape };
+            // Either version 0.3.0 has left the row behind, or a writer has replaced both between the two reads.
+            if (row.Record == passed) return snapshot;
+            passed = row.Record;
+        }
+        return null;
     }
 
     /// <summary>Stores the state after all events of <see cref="Head"/>, unless another writer has moved on.</summary>
     /// <param name="keptEvents">How many of those events stay; null for all.</param>
-    public async Task WriteSnapshotAsync(ReadOnlyMemory<byte> state, int? keptEvents)
+    public async Task WriteSnapshotAsync(ReadOnlyMemory<byte> state, string[] shape, int? keptEvents)
     {
         (LogHead head, RecordVersion version) = (Head, _version);
-        byte[] key = SnapshotKey(head.Generation);
-        byte[] record = RowFormat.Write(writer =>
-        {
-            writer.Write(head.Count);
-            writer.WriteRun(state.Span);
-        });
+        byte[] key = SnapshotKey(head.Generation), record = new Snapshot(head.Count, state, shape).Encode();
+        byte[] shapeRow = RecordHead.Inline(new ShapeRow(ShapeRow.HashOf(record), shape).Encode(), stamp: 0);
         RecordWrite write = await _records.WriteAsync(key, record, await _records.VersionOfAsync(key, default), default,
-            also: new WritePlan().RequireVersion(_headKey, version.Number, Reason.Log));
+            also: new WritePlan().RequireVersion(_headKey, version.Number, Reason.Log)
+                .Put(ShapeKey(head.Generation), shapeRow, Reason.Log));
         if (write.Applied && head.Count - keptEvents is > 0 and int end)
             await store.DeleteRangeAsync(new KeyRange(EventKey(0, 0), EventKey(head.Generation, end)));
     }
@@ -122,6 +138,9 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
         ProviderKeys.Encode($"{prefix}log/{generation:x8}/{index:x8}");
 
     private byte[] SnapshotKey(int generation) => ProviderKeys.Encode($"{prefix}snapshot/{generation:x8}");
+
+    /// <summary>The row is a record among the snapshots, so a clear removes it, also in version 0.3.0.</summary>
+    private byte[] ShapeKey(int generation) => [.. SnapshotKey(generation), .. "/shape"u8];
 
     private async Task<bool> WriteHeadAsync(LogHead head, WritePlan? also)
     {

@@ -5,7 +5,7 @@ public sealed class OrleansRaftEventStoreOptions : OrleansRaftStateOptions
 {
     /// <summary>
     /// After how many events a grain's state is stored, so that an activation need not apply the earlier ones. 0 stores
-    /// no snapshots. Default 1,000.
+    /// no snapshots, and loads a stored one only if its events are gone. Default 1,000.
     /// </summary>
     public int SnapshotEvery { get; set; } = 1000;
 

@@ -25,7 +25,7 @@ internal sealed class EventStoreIssue : PrimaryOperationFailed
 /// expects them to try until they succeed.
 /// </summary>
 internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent> host, TState initial,
-    ILogConsistencyProtocolServices services, EventLog log, OrleansRaftEventStoreOptions options)
+    ILogConsistencyProtocolServices services, EventLog log, GrainSnapshots snapshots, OrleansRaftEventStoreOptions options)
     : PrimaryBasedLogViewAdaptor<TState, TEvent, RaisedEvent<TEvent>>(host, initial, services), ILogViewUpdate<TEvent>
     where TState : class, new() where TEvent : class
 {
@@ -35,6 +35,11 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
     private int _generation;
     private int _count;
     private int _snapshotCount;
+
+    // The state stems from a snapshot that did not fit, whose events a later build may be able to read again.
+    private bool _isDoubtful;
+
+    private bool IsSnapshotDue => options.SnapshotEvery > 0 && _count - _snapshotCount >= options.SnapshotEvery;
 
     // Orleans' own methods submit events one by one, so a bad one would leave those before it raised.
     void ILogViewUpdate<TEvent>.SubmitRange(IEnumerable<TEvent> entries) => SubmitRange(CheckAll(entries));
@@ -46,7 +51,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         await log.ReadAsync(_generation, fromVersion, length).Select(DeserializeAsync).ToListAsync();
 
     protected override void InitializeConfirmedView(TState initialstate) =>
-        (_state, _generation, _count, _snapshotCount) = (initialstate, log.Head.Generation, 0, 0);
+        (_state, _generation, _count, _snapshotCount, _isDoubtful) = (initialstate, log.Head.Generation, 0, 0, false);
 
     protected override TState LastConfirmedView() => _state;
 
@@ -86,8 +91,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
             _count += raised.Length;
         }
         if ((log.Head.Generation, log.Head.Count) != (_generation, _count)) await ReadAsync();
-        if (isWritten && options.SnapshotEvery > 0 && _count - _snapshotCount >= options.SnapshotEvery)
-            await SnapshotAsync();
+        if (isWritten && IsSnapshotDue) await SnapshotAsync();
         return isWritten ? raised.Length : 0;
     }
 
@@ -133,32 +137,73 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         LogHead head = log.Head;
         if (head.Generation != _generation) InitializeConfirmedView(InitialState);
         if (head.Count == _count) return;
-        if (_count == 0 || options.KeepEvents is not null || head.Count - _count > options.SnapshotEvery)
-            await LoadSnapshotAsync(head);
+        bool isOutdated = (_count == 0 || options.KeepEvents is not null || head.Count - _count > options.SnapshotEvery)
+            && await log.ReadSnapshotAsync() is { } snapshot && snapshot.Count > _count && snapshot.Count <= head.Count
+            && !await TryUseAsync(snapshot);
         await foreach (ReadOnlyMemory<byte> bytes in log.ReadAsync(_generation, _count, head.Count))
         {
             Apply(await DeserializeAsync(bytes, CancellationToken.None));
             _count++;
         }
+        // Otherwise a grain that is only read would apply all events in each activation.
+        if (isOutdated && IsSnapshotDue) await SnapshotAsync();
     }
 
-    private async Task LoadSnapshotAsync(LogHead head)
+    /// <summary>Loads a snapshot that fits. Any other one is loaded only if its events cannot be applied.</summary>
+    /// <returns>Whether the state has come from the snapshot.</returns>
+    private async Task<bool> TryUseAsync(Snapshot snapshot)
     {
-        if (await log.ReadSnapshotAsync() is not (int count, { } bytes) || count <= _count || count > head.Count)
-            return;
+        bool fits = snapshots.Fits(snapshot);
+        Exception? unreadable = fits && options.SnapshotEvery > 0 ? null : await ApplyKeptAsync(snapshot.Count);
+        if (_count == snapshot.Count)
+        {
+            if (!fits) snapshots.Log.Ignores(Services.GrainId, snapshot);
+            return false;
+        }
+        if (!await TryLoadAsync(snapshot)) return false;
+        if (!fits) snapshots.Log.LoadsUnfit(Services.GrainId, snapshot, unreadable);
+        _isDoubtful = !fits && unreadable is not null;
+        return true;
+    }
+
+    /// <summary>Applies events up to an index, or to the first that is gone or does not deserialize.</summary>
+    /// <returns>Why that one does not deserialize; otherwise null.</returns>
+    private async Task<Exception?> ApplyKeptAsync(int end)
+    {
+        await foreach (ReadOnlyMemory<byte> bytes in log.ReadKeptAsync(_generation, _count, end))
+        {
+            try
+            {
+                Apply(await DeserializeAsync(bytes, CancellationToken.None));
+                _count++;
+            }
+            catch (Exception failure) when (IsOfSerializer(failure))
+            {
+                return failure;
+            }
+        }
+        return null;
+    }
+
+    private async Task<bool> TryLoadAsync(Snapshot snapshot)
+    {
         try
         {
-            _state = (await options.DeserializeAsync<TState>(bytes, CancellationToken.None))!;
-            _count = _snapshotCount = count;
+            _state = (await options.DeserializeAsync<TState>(snapshot.State, CancellationToken.None))!;
+            _count = _snapshotCount = snapshot.Count;
+            return true;
         }
-#pragma warning disable CA1031 // A serializer may throw anything. The events give the same state, if they are kept.
-        catch (Exception failure) when (failure is not UnavailableException)
-#pragma warning restore CA1031
+        catch (Exception failure) when (IsOfSerializer(failure))
         {
             Services.Log(LogLevel.Warning, "The snapshot cannot be read, so all events are applied: {0}",
                 failure.Message);
+            return false;
         }
     }
+
+    /// <summary>A serializer may throw anything. The default one also reads the store.</summary>
+    private static bool IsOfSerializer(Exception failure) =>
+        failure is not (KeyValueException or OperationCanceledException or ObjectDisposedException);
 
     /// <summary>A snapshot that fails costs only time, and the next one is tried after as many events again.</summary>
     private async Task SnapshotAsync()
@@ -166,12 +211,8 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         _snapshotCount = _count;
         try
         {
-            ReadOnlyMemory<byte> state = options.GrainStorageSerializer.Serialize(_state).ToMemory();
-            if (state.Length > options.MaxStateBytes)
-                throw new KeyValueArgumentException("ValueTooLarge",
-                    $"The state has {state.Length} bytes, above MaxStateBytes.");
-            await options.SaveNamesAsync(CancellationToken.None);
-            await log.WriteSnapshotAsync(state, options.KeepEvents);
+            if (await snapshots.TryMakeAsync(Services.GrainId, _state) is var (state, shape))
+                await log.WriteSnapshotAsync(state, _isDoubtful ? [] : shape, options.KeepEvents);
         }
 #pragma warning disable CA1031 // The events are stored, and Orleans would write them again if this threw.
         catch (Exception failure)

@@ -31,6 +31,8 @@ public sealed class RowFuzzTests
         ["catalog"] = (new CatalogRow("j", "json", new() { ["a"] = "1", ["b"] = "2" }).Encode(),
             row => CatalogRow.Decode(Key, RecordHead.Inline(row, stamp: 0)).Row.Encode()),
         ["log head"] = (new LogHead(1, 7, [(Id, 3)]).Encode(), row => LogHead.Decode(Key, row).Encode()),
+        ["snapshot"] = (new Snapshot(7, new byte[] { 1, 2 }, []).Encode(), row => Snapshot.Decode(Key, row).Encode()),
+        ["shape"] = (new ShapeRow(Id, ["hash", "class"]).Encode(), row => ShapeRow.Decode(Key, row).Encode()),
         ["ties"] = (new StateTies([(3, [1, 2])], new(Time, Time, -5, true)).Encode(),
             row => StateTies.Decode(Key, row).Encode()),
         ["indexes"] = (
@@ -64,7 +66,7 @@ public sealed class RowFuzzTests
     /// <summary>These rows are in users' stores.</summary>
     [Fact]
     public void The_rows_keep_their_bytes() => Assert.Equal(
-        "2EB1F5E8B0795E47", Convert.ToHexString(SHA256.HashData(
+        "822C5A96BCC4CC77", Convert.ToHexString(SHA256.HashData(
             [.. Formats.Values.SelectMany(format => format.Row), .. Stream.Hash.ToByteArray()]))[..16]);
 
     private static byte[] Damage(byte[] valid, Random random)

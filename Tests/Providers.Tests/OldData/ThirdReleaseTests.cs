@@ -47,7 +47,8 @@ public sealed class ThirdReleaseTests : IDisposable
         Assert.Equal("email", await client.GetGrain<IUserGrain>("b").Write(new() { Email = "a@example.org" }));
         Assert.Equal("OK", await client.GetGrain<IUserGrain>("a").Write(found!.State with { Age = 31 }));
         Assert.Equal("4 10 9 3,4", await client.GetGrain<ICollectionsGrain>(SampleApplication.Id).Describe());
-        Assert.Equal((12, 78, 2), await client.GetGrain<ISumGrain>(SampleApplication.Id, typeof(SumGrain).FullName).Describe());
+        // The snapshot after ten events records no shape, so all twelve are applied.
+        Assert.Equal((12, 78, 12), await client.GetGrain<ISumGrain>(SampleApplication.Id, typeof(SumGrain).FullName).Describe());
 
         var events = new Recorder<int>();
         await client.GetStreamProvider(SharedCluster.Streams).GetStream<int>("plain", SampleApplication.Id)

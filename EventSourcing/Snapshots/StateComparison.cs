@@ -1,0 +1,146 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Newtonsoft.Json.Linq;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.EventSourcing;
+
+/// <summary>
+/// Compares a state with the copy that its snapshot gives, field by field. An application's <c>Equals</c> is not
+/// asked, because it may ignore the very member that the serializer ignores.
+/// </summary>
+internal sealed class StateComparison
+{
+    private static readonly ConcurrentDictionary<Type, Layout> s_layouts = new();
+
+    private readonly Stack<(object One, object Other, MemberInfo Place)> _open = [];
+    private readonly HashSet<Pair> _seen = [];
+    private readonly Dictionary<object, object> _copies = new(ReferenceEqualityComparer.Instance);
+    private MemberInfo? _lost;
+
+    /// <summary>The types of the objects that have been compared.</summary>
+    public HashSet<Type> Classes { get; } = [];
+
+    /// <returns>The name of a member that the copy has not kept; null if it has kept all.</returns>
+    public string? FindLoss(object state, object? copy)
+    {
+        Add(state, copy, state.GetType());
+        while (_lost is null && _open.TryPop(out (object One, object Other, MemberInfo Place) next))
+        {
+            if (!Compare(next.One, next.Other, next.Place)) _lost = next.Place;
+        }
+        return _lost is FieldInfo field ? $"{field.DeclaringType}.{MemberIds.NameOf(field)}" : _lost?.ToString();
+    }
+
+    private static Layout LayoutOf(object value) => s_layouts.GetOrAdd(value.GetType(), static type =>
+    {
+        Type[] levels = [.. MemberIds.Levels(type)];
+        Type[] collections = Array.FindAll(
+            levels, level => SnapshotShapes.IsFramework(level) && level.IsAssignableTo(typeof(IEnumerable)));
+        bool hasOwnEquals = SnapshotShapes.IsFramework(type) && !type.IsGenericType
+            && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType is { } owner
+            && owner != typeof(object) && owner != typeof(ValueType) && !type.IsAssignableTo(typeof(Delegate));
+        (FieldInfo Field, bool IsOwn)[] fields = [.. levels.Except(collections)
+            .SelectMany(level => level.GetFields(StateContracts.Declared))
+            .Select(field => (field, !SnapshotShapes.IsFramework(field.DeclaringType!)))];
+        bool isMutable = Array.Exists(fields, one => one.IsOwn && !one.Field.IsInitOnly) || Array.Exists(collections,
+            level => level == typeof(Array) || level.Namespace is "System.Collections.Generic" or "System.Collections");
+        return new(IsPlain: hasOwnEquals || type.IsEnum || type.IsAssignableTo(typeof(GrainReference)),
+            HasItems: collections is not [], isMutable && !type.IsValueType, fields);
+    });
+
+    /// <summary>What stands for an object whose fields depend on how it was filled; null for any other.</summary>
+    private static object? ContentsOf(object value) => value switch
+    {
+        StringBuilder or JToken => value.ToString(),
+        JsonElement { ValueKind: not JsonValueKind.Undefined } or JsonNode or JsonDocument => JsonSerializer.Serialize(value),
+        Delegate call => call.GetInvocationList().Select(one => (one.Method, one.Target)).ToArray(),
+        _ when value.GetType() is { IsGenericType: true } type => type.GetGenericTypeDefinition() switch
+        {
+            var kind when kind == typeof(Memory<>) || kind == typeof(ReadOnlyMemory<>) =>
+                type.GetMethod(nameof(Memory<>.ToArray))!.Invoke(value, null),
+            var kind when kind == typeof(PriorityQueue<,>) =>
+                type.GetProperty(nameof(PriorityQueue<,>.UnorderedItems))!.GetValue(value),
+            _ => null,
+        },
+        _ => null,
+    };
+
+    /// <summary>A set's items are its keys.</summary>
+    private static List<(object? Key, object? Value)> ItemsOf(IEnumerable collection)
+    {
+        if (collection is not IDictionary dictionary) return [.. collection.Cast<object?>().Select(item => (item, (object?)null))];
+        List<(object?, object?)> items = [];
+        foreach (DictionaryEntry entry in dictionary) items.Add((entry.Key, entry.Value));
+        return items;
+    }
+
+    /// <summary>The order of some sets and dictionaries depends on how they were filled.</summary>
+    private static bool MayChangeOrder(object collection) => MemberIds.Levels(collection.GetType()).Any(level => level.Name
+        is "Hashtable" or "ConcurrentDictionary`2" or "ConcurrentBag`1" or "ImmutableDictionary`2" or "ImmutableHashSet`1"
+        or "FrozenDictionary`2" or "FrozenSet`1");
+
+    private void Add(object? one, object? other, MemberInfo place)
+    {
+        if (ReferenceEquals(one, other)) return;
+        if (one is null || other is null || (LayoutOf(one).IsPlain && !one.Equals(other))) _lost ??= place;
+        else if (!LayoutOf(one).IsPlain && (one is ValueType || _seen.Add(new(one, other)))) _open.Push((one, other, place));
+    }
+
+    /// <summary>Compares two objects, and leaves what they hold for later.</summary>
+    private bool Compare(object one, object other, MemberInfo place)
+    {
+        // A later event that changes a shared object would change only one of its copies.
+        if (LayoutOf(one).IsMutable && one is not Array { Length: 0 } && !_copies.TryAdd(one, other)) return false;
+        if ((one, other) is (byte[] bytes, byte[] otherBytes)) return bytes.AsSpan().SequenceEqual(otherBytes);
+        if (ContentsOf(one) is { } contents)
+        {
+            Add(contents, ContentsOf(other), place);
+            return true;
+        }
+        Layout layout = LayoutOf(one);
+        Classes.Add(one.GetType());
+        // A serializer may choose another class of collection for a member whose type is an interface.
+        if (one.GetType() != other.GetType() && !(layout.HasItems && layout.Fields is [] && LayoutOf(other).HasItems))
+            return false;
+        foreach ((FieldInfo field, bool isOwn) in layout.Fields)
+            Add(field.GetValue(one), field.GetValue(other), isOwn ? field : place);
+        // An ImmutableArray that was never initialized cannot be enumerated.
+        return !layout.HasItems || (one is ValueType && one.Equals(other))
+            || CompareItems((IEnumerable)one, (IEnumerable)other, place);
+    }
+
+    private bool CompareItems(IEnumerable one, IEnumerable other, MemberInfo place)
+    {
+        List<(object? Key, object? Value)> items = ItemsOf(one), others = ItemsOf(other);
+        if (items.Count != others.Count) return false;
+        if (MayChangeOrder(one))
+        {
+            items = [.. items.OrderBy(item => item.Key?.GetHashCode())];
+            others = [.. others.OrderBy(item => item.Key?.GetHashCode())];
+        }
+        foreach (((object? key, object? value), (object? otherKey, object? otherValue)) in items.Zip(others))
+        {
+            Add(key, otherKey, place);
+            Add(value, otherValue, place);
+        }
+        return true;
+    }
+
+    /// <param name="IsPlain">Whether <c>Equals</c> tells all.</param>
+    /// <param name="HasItems">Whether the type is a collection of .NET, or derives from one.</param>
+    /// <param name="Fields">All but those of that collection, each with whether it is the application's.</param>
+    private sealed record Layout(bool IsPlain, bool HasItems, bool IsMutable, (FieldInfo Field, bool IsOwn)[] Fields);
+
+    private readonly record struct Pair(object One, object Other)
+    {
+        public bool Equals(Pair other) => One == other.One && Other == other.Other;
+
+        public override int GetHashCode() => HashCode.Combine(RuntimeHelpers.GetHashCode(One), RuntimeHelpers.GetHashCode(Other));
+    }
+}
