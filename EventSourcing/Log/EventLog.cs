@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -8,6 +9,7 @@ namespace Orleans.Raft.EventSourcing;
 /// One grain's serialized events and its snapshot, as one activation sees them. Each event is a row, so an append costs
 /// the same however long the log is. Writes must not overlap.
 /// </summary>
+/// <remarks>The simulator compiles this folder too.</remarks>
 /// <param name="prefix">The start of all keys of the grain.</param>
 internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRuntime? runtime = null)
 {
@@ -50,7 +52,7 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
             if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done }, rows))
                 continue;
             await RefreshAsync();
-            return Head.Writes.Contains(_write);
+            return Head.Writes.Contains(_write) && !_records.Runtime.Faults.Has(FaultPoint.AppendForgetsLostAnswer);
         }
         return true;
     }

@@ -640,6 +640,12 @@ internal enum FaultPoint
     SweepIgnoresMarker,
 
     /// <summary>
+    /// An append whose answer was lost does not recognize its own write, and is made again. Breaks: a grain's events are
+    /// appended all or none, and never twice.
+    /// </summary>
+    AppendForgetsLostAnswer,
+
+    /// <summary>
     /// A query ends with its last page, and does not look for states that have moved behind it. Breaks: a state that
     /// matches throughout a query comes exactly once.
     /// </summary>

@@ -16,7 +16,7 @@ internal sealed record Release(IndexShape[] Indexes, int Rule)
 }
 
 /// <summary>A process that runs the real <see cref="StateRows"/>. It forgets what it knew when it starts again.</summary>
-internal sealed class SimulatedSilo(ClientProcess process, Func<KvClient, StateRows> open)
+internal sealed class SimulatedSilo(ClientProcess process, Func<KvClient, StateRows> open) : IEventSilo
 {
     private StateRows? _rows;
 
@@ -25,6 +25,10 @@ internal sealed class SimulatedSilo(ClientProcess process, Func<KvClient, StateR
     public Release Release { get; private set; } = new([], Rule: 0);
 
     public StateRows Rows => _rows?.Store == process.Client ? _rows : _rows = open(process.Client);
+
+    public IKeyValueStore Store => process.Client;
+
+    public ProviderRuntime Runtime => Rows.Runtime;
 
     public void Deploy(Release release) => (Release, _rows) = (release, null);
 
@@ -47,6 +51,8 @@ internal sealed class SimulatedSilo(ClientProcess process, Func<KvClient, StateR
             return false;
         }
     }
+
+    Task IEventSilo.TryAsync(Func<Task> calls) => TryAsync(_ => calls());
 
     /// <summary>Whether the process has been killed since it had these rows, so that no answer reaches anybody.</summary>
     public bool HasDied(StateRows rows) => rows.Store != process.Client;

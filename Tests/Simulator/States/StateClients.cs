@@ -12,9 +12,13 @@ internal sealed class StateClients(StateWorld world, Random random)
 {
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork = ["state reads", "state writes", "large states", "taken values",
-        "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries"];
+        "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries",
+        .. EventGrain.AllWork];
 
     private static readonly int[] s_rules = [0, 1, 1, 5];
+
+    private readonly EventGrain _events =
+        new(new(world.Silos, StateWorld.MaxValueBytes, world.Violation, world.Count), new Random(random.Next()));
 
     private TimeSpan _end;
 
@@ -33,6 +37,7 @@ internal sealed class StateClients(StateWorld world, Random random)
             Repeat(100, SweepChunksAsync),
             .. Enumerable.Range(0, 2)
                 .Select(_ => Repeat(300, new StateQuerier(world, new Random(random.Next())).QueryAsync)),
+            .. Enumerable.Range(0, EventGrain.Rivals).Select(rival => Repeat(200, () => _events.CallAsync(rival))),
         ];
     }
 
@@ -57,6 +62,7 @@ internal sealed class StateClients(StateWorld world, Random random)
             await using ClusterImage image = await ClusterImage.TakeAsync((KvClient)rows.Store);
             CheckImage(await image.ReadAsync().ToArrayAsync());
         }]);
+        await _events.CheckEndAsync();
         foreach (SimulatedGrain grain in world.Grains.Where(grain => grain.Known?.LifeMilliseconds > 0))
             world.Violation($"the state {grain.Address} never expires: {grain.Known}");
         foreach (StoredIndex index in world.Silos[0].Rows.Catalog.Known.Indexes.Where(one => one.Stage != IndexStage.Ready))

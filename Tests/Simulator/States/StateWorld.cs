@@ -52,6 +52,7 @@ internal sealed class StateWorld : IExpiryRules
             .Select(key => ProviderKeys.Describe(key)),
         ChunkSet.ChunkPrefix, ChunkSet.ChunkPrefix + "8", ChunkSet.MarkerPrefix, StateDeadline.QueueOf(Service),
         .. Enumerable.Range(1, 6).SelectMany(id => s_indexParts.Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
+        .. EventGrain.SplitKeys,
     ];
 
     public StoreCluster Cluster { get; }
