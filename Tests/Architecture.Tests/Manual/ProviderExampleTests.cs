@@ -74,7 +74,9 @@ public sealed class ProviderExampleTests
                 ? example
                 : $"abstract class Example{number} : Given {{ async Task RunAsync() {{ {example}\n}} }}",
             path: $"example {number + 1}"));
-        Assert.Empty(s_surroundings.AddSyntaxTrees(trees.Append(CSharpSyntaxTree.ParseText(ownClasses))).GetDiagnostics()
-            .Where(found => found.Severity >= DiagnosticSeverity.Warning).Select(found => $"{found}"));
+        Diagnostic[] problems = [.. s_surroundings.AddSyntaxTrees(trees.Append(CSharpSyntaxTree.ParseText(ownClasses)))
+            .GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning)];
+        Assert.True(problems is [], $"Correct {page}, or declare what it takes for given in {nameof(Surroundings)}:\n"
+            + string.Join('\n', problems.AsEnumerable()));
     }
 }
