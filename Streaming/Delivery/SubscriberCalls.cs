@@ -81,11 +81,13 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         int bytes = 0;
         foreach (QueuedRow row in first is null || first.Sequence < end.Sequence ? [] : cursor.RowsFrom(first))
         {
+            // The cache and a page from the store hold the same row as different objects.
+            bool isLater = row.Sequence != first!.Sequence;
             // A dead letter that is sent again gets a call of its own, whose outcome decides whether it stays.
-            if (row != first && (row.Content.CarriesLetter || first!.Content.CarriesLetter)) break;
+            if (isLater && (row.Content.CarriesLetter || first.Content.CarriesLetter)) break;
             // The agent has applied the filter to the first row only, and one call has one request context.
-            if (row != first && (isSingle || cache.HasFilter || events.Count >= BatchEvents || bytes >= MostBatchBytes
-                || !row.Content.Context.AsSpan().SequenceEqual(first!.Content.Context))) break;
+            if (isLater && (isSingle || cache.HasFilter || events.Count >= BatchEvents || bytes >= MostBatchBytes
+                || !row.Content.Context.AsSpan().SequenceEqual(first.Content.Context))) break;
             byte[][] all = (row.Content.OnlyFor ?? cursor.Subscription) == cursor.Subscription
                 ? row.Content.Events
                 : [];
