@@ -186,7 +186,8 @@ internal sealed record SiloSettings
     /// <summary>The name in the silo's own directory, or else one that is made from the host's name.</summary>
     private static string ChooseName(SettingsReader reader, StorageSettings storage)
     {
-        if (storage is { StoresData: true, Directory: null }) return Dns.GetHostName();
+        if (storage is { StoresData: true, Directory: null } || !StorageSettings.IsPath(storage.Directory ?? "."))
+            return Dns.GetHostName();
         try
         {
             return new SiloFolder(storage.Directory ?? ".", storage.StoresData).ChooseName(configured: null);

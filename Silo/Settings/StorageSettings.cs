@@ -50,9 +50,11 @@ internal sealed record StorageSettings
             Engine = shared.Engine,
             FlushToDisk = !reader.Flag("NoFsync"),
         };
-        reader.Check("Data", !string.IsNullOrWhiteSpace(settings.Data), "a directory");
-        reader.Check("DataDirectory", settings.Directory?.Trim() != "", "a directory");
+        reader.Check("Data", IsPath(settings.Data), "a directory");
+        reader.Check("DataDirectory", settings.Directory is null || IsPath(settings.Directory), "a directory");
         reader.Check("StoresData", settings.StoresData || settings.Slots is null, "left out with Slots (--slots)");
         return settings;
     }
+
+    public static bool IsPath(string text) => !string.IsNullOrWhiteSpace(text) && !text.Contains('\0', StringComparison.Ordinal);
 }
