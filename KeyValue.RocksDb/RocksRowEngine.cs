@@ -24,6 +24,9 @@ internal sealed class RocksRowEngine : IRowEngine
     private readonly Workers _readers = new("raft-rows-read", Readers);
     private readonly Workers _background = new("raft-rows-work", mostThreads: 2);
     private readonly Workers _writer = new("raft-rows-write", mostThreads: 1);
+
+    // The other workers may all be in calls that only the closing ends.
+    private readonly Workers _closer = new("raft-rows-close", mostThreads: 1);
     private readonly SpaceReclaimer _reclaimer;
     private readonly BatchWriter _batches;
     private readonly WaitCounter _writeWait = new(MeasurePeriod);
@@ -89,13 +92,17 @@ internal sealed class RocksRowEngine : IRowEngine
     public ValueTask DisposeAsync()
     {
         _timer.Dispose();
-        foreach (Workers workers in new[] { _readers, _background, _writer }) workers.Release();
         lock (_lock)
         {
             _database.BeginClosing();
-            return new ValueTask(_closing ??= Task.Factory.StartNew(
-                _database.Dispose, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+            _closing ??= _closer.RunAsync(() =>
+            {
+                _database.Dispose();
+                return true;
+            });
         }
+        foreach (Workers workers in new[] { _readers, _background, _writer, _closer }) workers.Release();
+        return new ValueTask(_closing);
     }
 
     private void Write(RocksBatch batch, bool isDurable)
