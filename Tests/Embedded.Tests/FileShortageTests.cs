@@ -18,7 +18,8 @@ public sealed class FileShortageTests : IDisposable
     {
         ProcessStartInfo start = ProgramFiles.Command(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
             ["--data", _directory, "--nodes", "1", "--groups", "1"]);
-        // .NET ends the process if its thread pool cannot start a thread.
+        // .NET ends the process if it cannot start a thread for its pool or for its compiler.
+        start.Environment["DOTNET_TC_BackgroundWorkerTimeoutMs"] = "ffffffff";
         start.Environment["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "2";
         start.Environment["DOTNET_ThreadPool_ForceMaxWorkerThreads"] = "2";
         start.Environment["DOTNET_ThreadPool_ThreadsToKeepAlive"] = "2";
@@ -29,23 +30,15 @@ public sealed class FileShortageTests : IDisposable
         while (keys < 50) Assert.Equal("OK", await PutAsync());
         Assert.StartsWith("ERR", await AskAsync("split \"\""));
 
-        Assert.True(await TryLimitAsync(store, "3:"), store.Errors);
+        await LimitAsync(store, "3:");
         // The log's next segment and RocksDB's next file are both needed within so many bytes.
         while (await PutAsync() == "OK" && keys < 250) { }
         Assert.True(keys < 250, "The store needed no file.");
-        if (!await TryLimitAsync(store, "1024:"))
-        {
-            // The runtime itself has needed a file, which ends the process. No replica may have failed, and no write is lost.
-            Assert.DoesNotContain("crit", store.Errors, StringComparison.OrdinalIgnoreCase);
-            using var again = ShellProcess.Start(start, logFile: null);
-            await again.SendAsync($"get k{keys - 2}");
-            Assert.Equal(value, await again.ReadLineAsync(Deadline));
-            return;
-        }
+        await LimitAsync(store, "1024:");
 
         using var deadline = new CancellationTokenSource(Deadline);
         while (await PutAsync() is not "OK" and var answer)
-            Assert.False(deadline.IsCancellationRequested, $"{answer} {store.Errors}");
+            Assert.True(store.IsRunning && !deadline.IsCancellationRequested, $"{answer} {store.Errors}");
         for (int last = keys + 100; keys < last;) Assert.Equal("OK", await PutAsync());
         Assert.Equal(value, await AskAsync("get k0"));
         Assert.DoesNotContain("crit", store.Errors, StringComparison.OrdinalIgnoreCase);
@@ -56,11 +49,10 @@ public sealed class FileShortageTests : IDisposable
             await store.SendAsync(command) ? await store.ReadLineAsync(Deadline) : store.Errors;
     }
 
-    /// <returns>False if the process has ended.</returns>
-    private static async Task<bool> TryLimitAsync(ShellProcess store, string limit)
+    private static async Task LimitAsync(ShellProcess store, string limit)
     {
         using Process prlimit = Process.Start("prlimit", ["--pid", $"{store.Id}", $"--nofile={limit}"]);
         await prlimit.WaitForExitAsync();
-        return prlimit.ExitCode == 0;
+        Assert.True(prlimit.ExitCode == 0, store.Errors);
     }
 }
