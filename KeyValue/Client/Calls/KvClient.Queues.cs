@@ -23,4 +23,12 @@ public sealed partial class KvClient
         Require(answer, AnswerStatus.Committed);
         return answer.Version.Version;
     }
+
+    /// <summary>
+    /// Whether one transaction can add rows to all these queues, as far as this client knows. Asking does not make an
+    /// upgraded cluster leave its old formats.
+    /// </summary>
+    internal bool CanEnqueueTogether(IEnumerable<byte[]> prefixes) =>
+        _routes?.Ranges is { Level: >= FeatureLevel.EnqueueInTransaction } ranges
+        && prefixes.Select(prefix => ranges.Find(QueueKeys.Last(prefix)).Group).Distinct().Count() == 1;
 }

@@ -25,7 +25,11 @@ internal sealed class TransactionPart(GroupDescriptor owner)
     public IReadOnlyList<int> UncheckedConditions =>
         Answer.Status is AnswerStatus.Committed or AnswerStatus.Conflict ? [] : _conditionPlaces;
 
-    /// <summary>Divides a transaction by the ranges of a map. The parts come in key order.</summary>
+    /// <summary>
+    /// Divides a transaction by the ranges of a map. The first part decides, and the others come in key order. Rows for
+    /// queues cannot be prepared, so they are the first part. They wait for no lock, so they may lie anywhere.
+    /// </summary>
+    /// <exception cref="QueuesApartException">The rows for queues lie in several groups.</exception>
     public static TransactionPart[] Divide(TransactionContent transaction, RangeMap ranges)
     {
         var parts = new Dictionary<GroupDescriptor, TransactionPart>(ReferenceEqualityComparer.Instance);
@@ -35,15 +39,18 @@ internal sealed class TransactionPart(GroupDescriptor owner)
             part.Content.Conditions.Add(transaction.Conditions[i]);
             part._conditionPlaces.Add(i);
         }
+        TransactionPart? queued = null;
         for (int i = 0; i < transaction.Writes.Count; i++)
         {
-            TransactionPart part = PartOf(transaction.Writes[i].Key);
-            part.Content.Writes.Add(transaction.Writes[i]);
+            WriteOperation write = transaction.Writes[i];
+            TransactionPart part = write.Enqueues ? queued ??= new(ranges.Find(write.Key.Span)) : PartOf(write.Key);
+            if (!part.Owner.Contains(write.Key.Span)) throw new QueuesApartException();
+            part.Content.Writes.Add(write);
             part._writePlaces.Add(i);
         }
         TransactionPart[] sorted = [.. parts.Values];
         Array.Sort(sorted, static (one, other) => one.Owner.Start.AsSpan().SequenceCompareTo(other.Owner.Start));
-        return sorted;
+        return queued is null ? sorted : [queued, .. sorted];
 
         TransactionPart PartOf(ReadOnlyMemory<byte> key)
         {
@@ -71,3 +78,6 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         foreach (int place in _writePlaces) versions[place] = Answer.Version.Version;
     }
 }
+
+/// <summary>A transaction adds rows to queues that lie in different groups. Nothing was written.</summary>
+internal sealed class QueuesApartException() : Exception("The queues of a transaction lie in different groups.");

@@ -277,6 +277,9 @@ public readonly record struct WriteOperation(
     /// How long the key lives unless it is written again; null if it never expires. Has no effect on a delete.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>Whether a transaction adds the value to the queue whose <see cref="QueueKeys.Last"/> is the key.</summary>
+    internal bool Enqueues { get; init; }
 }
 
 /// <summary>The result of a compare-and-set.</summary>

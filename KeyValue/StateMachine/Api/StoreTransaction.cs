@@ -145,6 +145,17 @@ public sealed class StoreTransaction(IKeyValueStore store)
     public Task<TransactionResult> CommitAsync(CancellationToken cancellationToken = default) =>
         store.CommitAsync(this, cancellationToken);
 
+    /// <summary>Adds a write of any kind.</summary>
+    internal StoreTransaction Add(in WriteOperation write)
+    {
+        lock (_lock)
+        {
+            _writes.Add(write);
+            if (_known is not null) Note(write);
+        }
+        return this;
+    }
+
     /// <summary>Runs work on a new transaction and commits it.</summary>
     /// <returns>IsDone is false if something that the work read has changed, so that it must run again.</returns>
     internal static async Task<(bool IsDone, T Result)> TryWorkAsync<T>(
@@ -168,16 +179,6 @@ public sealed class StoreTransaction(IKeyValueStore store)
         }
         bool isEmpty = transaction.Conditions.Count + transaction.Writes.Count == 0;
         return (isEmpty || (await transaction.CommitAsync(token)).Committed, result);
-    }
-
-    private StoreTransaction Add(in WriteOperation write)
-    {
-        lock (_lock)
-        {
-            _writes.Add(write);
-            if (_known is not null) Note(write);
-        }
-        return this;
     }
 
     private void Note(in WriteOperation write) => _known![(write.Family, write.Key)] =

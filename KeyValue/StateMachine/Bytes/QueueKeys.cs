@@ -20,6 +20,12 @@ internal static class QueueKeys
 
     public static bool IsLast(ReadOnlySpan<byte> key) => key.EndsWith("7fffffffffffffff"u8);
 
+    /// <summary>
+    /// A key at which a group may split instead of this one. A split at a queue's last key would leave no place for its
+    /// next row, so the queue's prefix stands for that key.
+    /// </summary>
+    public static ReadOnlySpan<byte> ForSplit(ReadOnlySpan<byte> key) => IsLast(key) ? key[..^Digits] : key;
+
     /// <summary>The sequence number in a key that begins with a queue's prefix; 0 if it is not a row's key.</summary>
     public static long SequenceOf(ReadOnlySpan<byte> key, int prefixLength) =>
         key.Length == prefixLength + Digits && !key[prefixLength..].ContainsAnyInRange((byte)'A', (byte)'F')

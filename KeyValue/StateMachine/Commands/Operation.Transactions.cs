@@ -77,6 +77,7 @@ public static partial class Operation
     {
         TimeSpan? timeToLive = write.Value is null ? null : write.TimeToLive;
         buffer.Byte(write.Value is null ? (byte)OperationKind.Delete
+            : write.Enqueues ? (byte)OperationKind.Enqueue
             : timeToLive is null ? (byte)OperationKind.Put
             : PutForTime);
         buffer.Byte((byte)write.Family);

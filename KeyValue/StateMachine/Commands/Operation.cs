@@ -54,7 +54,7 @@ public enum OperationKind : byte
     Prepare = 16,
 
     /// <summary>
-    /// Decides a transaction whose other parts are prepared, by applying the part with the lowest keys. If this part's
+    /// Decides a transaction whose other parts are prepared, by applying its first part. If this part's
     /// conditions hold, the whole transaction is committed.
     /// </summary>
     Decide = 17,
@@ -94,7 +94,8 @@ public enum OperationKind : byte
 
     /// <summary>
     /// Adds a row at the end of a queue, under a key that holds the row's version. It needs
-    /// <see cref="FeatureLevel.Ranges"/>.
+    /// <see cref="FeatureLevel.Ranges"/>. From <see cref="FeatureLevel.EnqueueInTransaction"/> on, it can also be a write
+    /// of a <see cref="Transaction"/> or a <see cref="Decide"/>.
     /// </summary>
     Enqueue = 26,
 }

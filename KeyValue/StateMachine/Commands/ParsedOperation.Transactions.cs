@@ -24,10 +24,11 @@ internal ref partial struct ParsedOperation
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation write)
     {
         write.Number = 0;
-        if (reader.IsAtEnd || reader.Rest[0] != Operation.PutForTime)
+        if (reader.IsAtEnd || reader.Rest[0] is not (Operation.PutForTime or (byte)OperationKind.Enqueue))
             return TryReadWrite(ref reader, limits, ref write);
-        reader.TryByte(out _);
-        write.Kind = OperationKind.Put;
+        reader.TryByte(out byte kind);
+        write.Kind = kind == Operation.PutForTime ? OperationKind.Put : OperationKind.Enqueue;
+        if (write.Kind == OperationKind.Enqueue) return ReadEnqueue(ref reader, limits, ref write);
         AnswerStatus status = ReadKeyAndValue(ref reader, limits, ref write);
         if (status != AnswerStatus.Ok) return status;
         bool read =
@@ -54,8 +55,10 @@ internal ref partial struct ParsedOperation
         {
             AnswerStatus status = TryReadTransactionWrite(ref reader, limits, ref part);
             if (status != AnswerStatus.Ok) return status;
+            operation.Enqueues |= part.Kind == OperationKind.Enqueue;
         }
-        return AnswerStatus.Ok;
+        // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
+        return operation is { Enqueues: true, Kind: OperationKind.Prepare } ? AnswerStatus.Malformed : AnswerStatus.Ok;
     }
 
     private static AnswerStatus ReadStep(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)

@@ -30,7 +30,11 @@ internal sealed class TransactionContent
             ParsedOperation.TryReadTransactionWrite(ref reader, limits, ref item);
             ReadOnlyMemory<byte>? value = item.HasValue ? Slice(item.Value) : default(ReadOnlyMemory<byte>?);
             TimeSpan? timeToLive = item.Number == 0 ? null : TimeSpan.FromMilliseconds(item.Number);
-            content.Writes.Add(new WriteOperation(Slice(item.Key), value, item.Family) { TimeToLive = timeToLive });
+            content.Writes.Add(new WriteOperation(Slice(item.Key), value, item.Family)
+            {
+                TimeToLive = timeToLive,
+                Enqueues = item.Kind == OperationKind.Enqueue,
+            });
         }
         return content;
 

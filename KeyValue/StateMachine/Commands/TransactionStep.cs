@@ -16,7 +16,7 @@ internal ref struct TransactionStep
     public TransactionId Id;
 
     /// <summary>
-    /// The transaction's lowest key; the group that owns it decides the outcome. In a Finish step, this is the start of
+    /// The lowest key of the first part; the group that owns it decides the outcome. In a Finish step, this is the start of
     /// the range instead.
     /// </summary>
     public ReadOnlySpan<byte> Key;

@@ -21,6 +21,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Requests for the changes of a range up to now, which exact queries need.</summary>
     public const int CatchUp = 3;
 
+    /// <summary>Transactions that add rows to queues.</summary>
+    public const int EnqueueInTransaction = 3;
+
     /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.

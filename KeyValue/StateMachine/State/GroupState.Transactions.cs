@@ -15,9 +15,9 @@ public sealed partial class GroupState
         for (long i = 0; i < transaction.Number; i++)
         {
             ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
-            Store(
-                in part,
-                new RowHeader(taken, part.Number == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, part.Number)));
+            long deadline = part.Number == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, part.Number);
+            if (part.Kind == OperationKind.Enqueue) Enqueue(in part);
+            else Store(in part, new RowHeader(taken, deadline));
         }
         return new Outcome(AnswerStatus.Committed, Version: new((long)taken));
     }
@@ -52,7 +52,14 @@ public sealed partial class GroupState
         {
             ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
             if (!Owns(part.Key)) return AnswerStatus.WrongRange;
-            if (IsLocked(transaction.Kind, in part, isWrite: true)) return LockedAnswer.Status;
+            if (part.Kind != OperationKind.Enqueue)
+            {
+                if (IsLocked(transaction.Kind, in part, isWrite: true)) return LockedAnswer.Status;
+            }
+            else if (FindEnqueueRefusal(in part) is { } refusal)
+            {
+                return refusal;
+            }
         }
         return null;
     }

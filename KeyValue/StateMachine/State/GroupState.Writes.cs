@@ -24,7 +24,7 @@ public sealed partial class GroupState
             case OperationKind.DeleteRange:
                 return DeleteRange(in operation);
             case OperationKind.Enqueue:
-                return Enqueue(in operation);
+                return FindEnqueueRefusal(in operation) is { } noPlace ? noPlace : Enqueue(in operation);
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }
@@ -80,18 +80,22 @@ public sealed partial class GroupState
         return AnswerStatus.Ok;
     }
 
+    private AnswerStatus? FindEnqueueRefusal(in ParsedOperation operation)
+    {
+        if (!Owns(operation.Key)) return AnswerStatus.WrongRange;
+        // Only a split at a key that no row of the queue had can come between these two keys.
+        return Owns(QueueKeys.Of(operation.Key[..^QueueKeys.Digits], (long)_lastVersion + 1)) ? null : AnswerStatus.Malformed;
+    }
+
     /// <summary>
     /// Versions rise across splits and merges, and the row is visible at once. So no row of the queue can appear later
     /// with a lower key.
     /// </summary>
     private Outcome Enqueue(in ParsedOperation operation)
     {
-        if (!Owns(operation.Key)) return AnswerStatus.WrongRange;
         ReadOnlySpan<byte> prefix = operation.Key[..^QueueKeys.Digits];
-        byte[] key = QueueKeys.Of(prefix, (long)_lastVersion + 1);
-        // Only a split at a key that no row of the queue had can come between these two keys.
-        if (!Owns(key)) return AnswerStatus.Malformed;
         ulong version = TakeVersion();
+        byte[] key = QueueKeys.Of(prefix, (long)version);
         // Another kind of write may have taken the key.
         while (Rows.TryGet(operation.Family, key, out _, out _)
             || Transactions.Locks.Blocks(operation.Family, key, isWrite: true))

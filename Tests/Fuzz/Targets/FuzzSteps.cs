@@ -13,11 +13,12 @@ internal static class FuzzSteps
     {
         var id = new TransactionId(1, (ulong)random.Below(3));
         byte[] key = FuzzBatches.Key(random);
-        TransactionContent content = Content(random);
-        return random.Below(10) switch
+        int kind = random.Below(10);
+        TransactionContent content = Content(random, mayEnqueue: kind > 1);
+        return kind switch
         {
             0 or 1 => TransactionStep.Prepare(id, key, random.Below(3), random.Below(2000), content),
-            2 => TransactionStep.Decide(id, key, random.Below(3), [Content(random).FindBounds()], content),
+            2 => TransactionStep.Decide(id, key, random.Below(3), [Content(random, false).FindBounds()], content),
             3 => TransactionStep.Finish(id, content.FindBounds().ToRange(), random.OneIn(2)),
             4 => TransactionStep.Forget(id, key),
             5 => TransactionStep.Resolve(id, key, random.Below(3)),
@@ -57,7 +58,7 @@ internal static class FuzzSteps
         return batch.ToArray();
     }
 
-    private static TransactionContent Content(FuzzRandom random)
+    private static TransactionContent Content(FuzzRandom random, bool mayEnqueue)
     {
         var content = new TransactionContent();
         for (int left = random.Below(3); left > 0; left--)
@@ -73,6 +74,8 @@ internal static class FuzzSteps
                 TimeToLive = random.OneIn(2) ? TimeSpan.FromMilliseconds(1 + random.Below(2000)) : null,
             });
         }
+        if (mayEnqueue && random.OneIn(4))
+            content.Writes.Add(new(QueueKeys.Last(FuzzBatches.Key(random)), FuzzBatches.Value(random)) { Enqueues = true });
         return content;
     }
 }

@@ -97,6 +97,19 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public void No_transaction_appends_to_a_queue_while_the_old_formats_are_kept()
+    {
+        RestartAll(options => options);
+        byte[] prefix = Bytes.Of("q/");
+        StoreTransaction append = _client.Transaction().Add(new(QueueKeys.Last(prefix), prefix) { Enqueues = true });
+        Assert.False(_client.CanEnqueueTogether([prefix]));
+        Assert.Throws<UnavailableException>(() => _cluster.Run(() => append.CommitAsync()));
+        _cluster.Complete(new FinishUpgradeRequest());
+        Assert.True(_cluster.Run(() => append.CommitAsync()).Committed);
+        Assert.Equal(1, _cluster.Run(() => new StoreQueue(_client, "q/").CountAsync()));
+    }
+
+    [Fact]
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
         Assert.StartsWith("A new call needs all nodes to run version 0.4.0", Assert.Throws<UpgradeNeededException>(

@@ -75,6 +75,57 @@ public sealed class QueueTests
             () => _cluster.Run(() => client.EnqueueAsync(Bytes.Of(prefix), default)));
     }
 
+    [Fact]
+    public void A_split_for_load_parts_two_busy_queues_and_leaves_each_its_end()
+    {
+        KvClient client = _cluster.CreateClient();
+        for (int i = 0; i < 800; i++) _cluster.Run(() => client.EnqueueAsync(Bytes.Of($"q{i % 3 % 2}/"), default));
+        Replica leader = _cluster.ReplicaOn(_cluster.LeaderOf(First)!.Value, First);
+        Assert.Equal("q1/", Bytes.Text(_cluster.Run(leader.FindLoadSplitKeyAsync)!.Value.ToArray()));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("m")]
+    [InlineData("b")]
+    public void A_transaction_appends_its_rows_once_and_only_if_its_conditions_hold(string? splitKey)
+    {
+        if (splitKey is not null) Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, splitKey, Child).Status);
+        KvClient client = LosingClient(1);
+        long version = 0;
+        for (int i = 0; i < 10; i++)
+        {
+            Assert.False(Commit(client, version + 1, $"q/=lost{i}").Committed);
+            version = Commit(client, version, $"q/={i}a", $"r/={i}", $"q/={i}b").Versions[0];
+        }
+        Assert.Equal(Enumerable.Range(0, 10).SelectMany(i => new[] { $"{i}a", $"{i}b" }), ValuesOf(client, "q/"));
+        Assert.Equal(10, ValuesOf(client, "r/").Length);
+    }
+
+    [Fact]
+    public void A_transaction_whose_queues_a_split_has_parted_writes_nothing()
+    {
+        KvClient client = _cluster.CreateClient();
+        long version = Commit(client, 0, "q/=1", "r/=1").Versions[0];
+        Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, "r", Child).Status);
+        Assert.Throws<QueuesApartException>(() => Commit(client, version, "q/=2", "r/=2"));
+        Assert.False(client.CanEnqueueTogether([Bytes.Of("q/"), Bytes.Of("r/")]));
+        Assert.True(Commit(client, version, "r/=3").Committed);
+        Assert.Equal(["1", "1", "3"], ValuesOf(client, "q/").Concat(ValuesOf(client, "r/")));
+    }
+
+    /// <summary>Writes the keys "a" and "c" if "a" has a version, and appends each "prefix=value".</summary>
+    private TransactionResult Commit(KvClient client, long version, params string[] appends)
+    {
+        StoreTransaction transaction = client.Transaction().RequireVersion("a", version).Put("a", "1").Put("c", "1");
+        foreach (string[] append in appends.Select(text => text.Split('=')))
+            transaction.Add(new(QueueKeys.Last(Bytes.Of(append[0])), Bytes.Of(append[1])) { Enqueues = true });
+        return _cluster.Run(() => transaction.CommitAsync());
+    }
+
+    private string[] ValuesOf(KvClient client, string prefix) => _cluster.Run(async () =>
+        await new StoreQueue(client, prefix).ReadAsync().Select(item => Bytes.Text(item.Value.ToArray())).ToArrayAsync());
+
     /// <summary>A client that loses every third reply.</summary>
     private KvClient LosingClient(ulong seed)
     {

@@ -34,7 +34,7 @@ internal sealed partial class FaultInjector
     private void DisturbGroups(Fault fault, CommitUnderWay commit, Random random)
     {
         List<GroupDescriptor> groups = [.. _invariants.Ranges];
-        byte[] key = random.Next(3) == 0 ? commit.DecidingKey : commit.LockedKey;
+        byte[] key = random.Next(3) == 0 ? QueueKeys.ForSplit(commit.DecidingKey).ToArray() : commit.LockedKey;
         int right = Math.Max(1, groups.FindIndex(group => group.Contains(key)));
         switch (random.Next(6))
         {

@@ -39,7 +39,7 @@ internal sealed class LeaderReport(Replica replica)
     /// </summary>
     public bool WantsKey() => _sample.Wants();
 
-    public void AddKey(ReadOnlySpan<byte> key) => _sample.Add(key);
+    public void AddKey(ReadOnlySpan<byte> key) => _sample.Add(QueueKeys.ForSplit(key));
 
     public void CountWrites(int count) => _writes += count;
 

@@ -49,7 +49,7 @@ internal sealed class GroupLevel(Replica replica)
         if (Number >= FeatureLevel.Highest.Number) return false;
         var commands = new CommandBatchReader(batch);
         while (commands.MoveNext())
-            if (Operation.LevelOf(Operation.KindOf(commands.Operation)) > Number) return true;
+            if (ParsedOperation.Parse(commands.Operation, replica.State.Limits, out _).Level > Number) return true;
         return false;
     }
 }
