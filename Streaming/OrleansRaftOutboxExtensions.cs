@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Streaming;
 using Orleans.Serialization;
 
@@ -10,14 +11,21 @@ public static class OrleansRaftOutboxExtensions
 {
     /// <summary>
     /// Holds an event back until the grain's next <c>WriteStateAsync</c> or <c>ClearStateAsync</c>. The event is
-    /// published exactly if that write is stored. <c>ReadStateAsync</c> drops it. The state must be in a grain storage
-    /// of Orleans.Raft.
+    /// published exactly if that write is stored. <c>ReadStateAsync</c> drops it. If the write fails, the event goes only
+    /// with a repeat of that write, unless the grain calls <see cref="KeepStagedEvents"/>.
     /// </summary>
     /// <param name="item">Serialized at once, with the request context.</param>
     /// <exception cref="ArgumentException">The stream's provider is not one of Orleans.Raft, or the grain would have
     /// more than 1,000 staged events or 512 KiB of them. Nothing was staged.</exception>
-    public static void StageEvent<TEvent>(this IGrainBase grain, IAsyncStream<TEvent> stream, TEvent item) =>
-        Stage(grain, stream, item, isOfState: null);
+    /// <exception cref="InvalidOperationException">The state was not read from a grain storage of Orleans.Raft, or is
+    /// transactional. Nothing was staged.</exception>
+    public static void StageEvent<TEvent>(this IGrainBase grain, IAsyncStream<TEvent> stream, TEvent item)
+    {
+        EventRow row = Serialize(grain, stream, item);
+        ActivationOutbox activation = OutboxOf(grain);
+        activation.RequireAnyState();
+        activation.Outbox.Add(stream.ProviderName, row);
+    }
 
     /// <summary>Holds an event back until the next write of one of the grain's several states.</summary>
     /// <inheritdoc cref="StageEvent{TEvent}(IGrainBase, IAsyncStream{TEvent}, TEvent)"/>
@@ -25,10 +33,37 @@ public static class OrleansRaftOutboxExtensions
         this IGrainBase grain, IAsyncStream<TEvent> stream, TEvent item, IStorage<TState> state) where TState : class
     {
         ArgumentNullException.ThrowIfNull(state);
-        Stage(grain, stream, item, written => ReferenceEquals(written, state.State));
+        EventRow row = Serialize(grain, stream, item);
+        ActivationOutbox activation = OutboxOf(grain);
+        string? name = activation.NameOf(state);
+        activation.Outbox.Add(stream.ProviderName, row, name, written => ReferenceEquals(written, state.State));
     }
 
-    private static void Stage<T>(IGrainBase grain, IAsyncStream<T> stream, T item, Func<object?, bool>? isOfState)
+    /// <summary>
+    /// Drops a staged event whose change the grain has undone. A write that is under way, or whose outcome is unknown,
+    /// may still publish it.
+    /// </summary>
+    /// <returns>False if no event with this content is staged for the stream.</returns>
+    /// <exception cref="ArgumentException">The stream's provider is not one of Orleans.Raft.</exception>
+    public static bool UnstageEvent<TEvent>(this IGrainBase grain, IAsyncStream<TEvent> stream, TEvent item)
+    {
+        EventRow row = Serialize(grain, stream, item);
+        return OutboxOf(grain).Outbox.Remove(stream.ProviderName, row);
+    }
+
+    /// <summary>
+    /// Declares, after a failed write, that the state still has the changes of all staged events. They then go with
+    /// its next write, even if the grain changes more.
+    /// </summary>
+    public static void KeepStagedEvents(this IGrainBase grain) => OutboxOf(grain).KeepAll();
+
+    private static ActivationOutbox OutboxOf(IGrainBase grain)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        return ActivationOutbox.Of(grain.GrainContext);
+    }
+
+    private static EventRow Serialize<T>(IGrainBase grain, IAsyncStream<T> stream, T item)
     {
         ArgumentNullException.ThrowIfNull(grain);
         ArgumentNullException.ThrowIfNull(stream);
@@ -36,9 +71,7 @@ public static class OrleansRaftOutboxExtensions
         Publisher publisher = services.GetKeyedService<Publisher>(stream.ProviderName) ?? throw new ArgumentException(
             $"The provider '{stream.ProviderName}' was not added with AddOrleansRaftStreams, so it has no outbox.",
             nameof(stream));
-        Dictionary<string, object>? context = RequestContextExtensions.Export(
-            services.GetRequiredService<DeepCopier>());
-        Outbox.Of(grain.GrainContext, publisher).Add(publisher, publisher.Serialize(stream.StreamId, [item], context),
-            isOfState);
+        return publisher.Serialize(
+            stream.StreamId, [item], RequestContextExtensions.Export(services.GetRequiredService<DeepCopier>()));
     }
 }

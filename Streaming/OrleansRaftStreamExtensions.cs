@@ -32,6 +32,7 @@ public static class OrleansRaftStreamExtensions
         {
             builder.AddPersistentStreams(name, AdapterOf, _ => { });
             AddAgentServices(services, name);
+            Outboxes.AddTo(services);
             ListenForResumes(services, name);
         }
         configureOrleans?.Invoke(new Configurator(name, services));

@@ -73,6 +73,7 @@ internal sealed class StateRows
             switch (write.Refusal)
             {
                 case { Reason: Reason.Guard }: await Catalog.KeepUpAsync(token); break;
+                case { Reason: Reason.Event }: break;
                 case { Reason: Reason.Ties }: await Catalog.ReadAsync(token); break;
                 case { Reason: Reason.UniqueValue, Key: var entry }:
                     if (await new UniqueValues(this, address, change).IsSharedAsync(plan.Ties!.IndexOf(entry), entry, token))

@@ -1,26 +1,42 @@
 namespace Orleans.Raft.Extensions;
 
-/// <summary>
-/// The events that one activation has staged. Streams put this among the activation's components, and the grain
-/// storage looks for it there. A state is identified by the object that the storage gets from Orleans for it.
-/// </summary>
-internal interface IOutbox
-{
-    /// <summary>
-    /// The events that belong to a write which has just serialized its state; null if there are none.
-    /// </summary>
-    IStagedEvents? EventsOf(object holder, object? state);
+/// <summary>A state of an activation, as the grain storage sees it.</summary>
+/// <param name="Holder">The object that Orleans passes in all calls for this state.</param>
+internal readonly record struct HeldState(string Name, object Holder, object? Value);
 
-    /// <summary>Drops the events of a state that is read again, because reading drops the changes they describe.
-    /// </summary>
-    void Discard(object holder, object? state);
+/// <summary>A service of silos with streams, through which the grain storage finds staged events.</summary>
+internal interface IOutboxes
+{
+    /// <summary>The outbox of the activation whose turn this is.</summary>
+    IOutbox Current { get; }
 }
 
+/// <summary>The events that one activation has staged.</summary>
+internal interface IOutbox
+{
+    /// <summary>Drops the events of a state that was read, because reading drops the changes they describe.</summary>
+    /// <param name="takesEvents">Whether the state's writes can store events.</param>
+    void NoteRead(HeldState state, bool takesEvents);
+
+    /// <summary>The events of a write that begins; null if there are none. The caller must report the outcome.</summary>
+    IStagedEvents? Take(HeldState state);
+}
+
+/// <summary>The events of one write.</summary>
 internal interface IStagedEvents
 {
+    /// <summary>Tells the events what the write stores, and drops those whose change the grain had to undo.</summary>
+    /// <param name="value">Null for a clear.</param>
+    /// <returns>False if the write must not go ahead, because the change of an event may have been undone.</returns>
+    bool Accept(ReadOnlyMemory<byte>? value);
+
     /// <summary>Plans the writes of the events, which are committed with the state.</summary>
     /// <param name="version">The version that the write expects the state to have.</param>
     Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token);
 
-    void NoteCommitted();
+    /// <param name="version">The state's new version.</param>
+    void NoteCommitted(long version);
+
+    /// <param name="mustBeUndone">Whether the store has refused the state's value.</param>
+    void NoteFailed(bool mustBeUndone);
 }

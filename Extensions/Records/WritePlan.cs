@@ -27,6 +27,8 @@ internal enum Reason : byte
 
     /// <summary>The whole id of a grain whose key is shortened.</summary>
     GrainId,
+
+    /// <summary>A staged event. Refused if a split has parted the queues of a write's events.</summary>
     Event,
 
     /// <summary>A move to or from another provider is in the stage that the writer assumes.</summary>
@@ -63,12 +65,24 @@ internal sealed class WritePlan
         StoreTransaction transaction = store.Transaction();
         foreach (WritePlan plan in plans) plan.AddTo(transaction);
         if (Array.TrueForAll(plans, plan => plan.UsesReserve)) transaction.UseReserve();
-        TransactionResult result = await transaction.CommitAsync(token);
+        TransactionResult result;
+        try
+        {
+            result = await transaction.CommitAsync(token);
+        }
+        catch (QueuesApartException)
+        {
+            return ([], new Refusal(Plan: 0, Reason.Event, Key: default, Version: 0));
+        }
         if (result.Conflict is not { } conflict) return (result.Versions, null);
         (int failed, int place) = (0, conflict.Condition);
         while (place >= plans[failed]._conditions.Count) place -= plans[failed++]._conditions.Count;
         return ([], new Refusal(failed, plans[failed]._conditions[place].Reason, conflict.Key, conflict.Version));
     }
+
+    /// <inheritdoc cref="KvClient.CanEnqueueTogether"/>
+    public static bool CanEnqueue(IKeyValueStore store, IEnumerable<byte[]> prefixes) =>
+        store is KvClient client && client.CanEnqueueTogether(prefixes);
 
     /// <returns>The condition that failed; null if the writes were applied.</returns>
     public async Task<Refusal?> CommitAsync(IKeyValueStore store, CancellationToken token) =>
@@ -88,6 +102,10 @@ internal sealed class WritePlan
 
     public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason) =>
         Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?)), reason);
+
+    /// <summary>Adds a row to the end of a queue. Ask <see cref="CanEnqueue"/> first.</summary>
+    public WritePlan Enqueue(byte[] prefix, ReadOnlyMemory<byte> value, Reason reason) =>
+        Write(new WriteOperation(QueueKeys.Last(prefix), value) { Enqueues = true }, reason);
 
     /// <param name="other">Null adds nothing. Whether the writes use the reserve stays as this plan says.</param>
     public WritePlan Add(WritePlan? other)
@@ -135,10 +153,6 @@ internal sealed class WritePlan
             if (condition.Version is { } version) transaction.RequireVersion(condition.Key, version);
             else transaction.RequireValue(condition.Key, condition.Value);
         }
-        foreach ((WriteOperation write, _) in _writes)
-        {
-            if (write.Value is { } value) transaction.Put(write.Key, value, write.TimeToLive);
-            else transaction.Delete(write.Key);
-        }
+        foreach ((WriteOperation write, _) in _writes) transaction.Add(write);
     }
 }

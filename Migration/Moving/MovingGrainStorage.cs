@@ -34,6 +34,9 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
         if (await _stages.IsPreparedAsync(cancellationToken))
         {
             await other.ReadStateAsync(stateName, grainId, grainState, cancellationToken);
+            // A move in may begin while the activation lives.
+            Own.OutboxOf(grainId)?.NoteRead(
+                new(stateName, grainState, grainState.State), takesEvents: _stages.Direction == MoveDirection.In);
             _fromOther.AddOrUpdate(grainState, null);
             return;
         }
@@ -106,12 +109,9 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
 
     private void RefuseStagedEvents<T>(StateRecord state, IGrainState<T> grainState)
     {
-        if (services.GetRequiredService<IGrainContextAccessor>().GrainContext is { } context
-            && context.GrainId == state.Grain
-            && context.GetComponent<IOutbox>()?.EventsOf(grainState, grainState.State) is not null)
-        {
-            throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} cannot take events before "
-                + $"the move of the grain storage '{name}' has begun. Nothing was written.");
-        }
+        if (Own.OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State)) is not { } events) return;
+        events.NoteFailed(mustBeUndone: false);
+        throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} cannot take events while the "
+            + $"grain storage '{name}' uses another provider. Nothing was written.");
     }
 }

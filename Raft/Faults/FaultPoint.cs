@@ -612,6 +612,34 @@ internal enum FaultPoint
     LoadAfterRestore,
 
     /// <summary>
+    /// The events of a failed write go with any later write. Breaks: no event describes a change that was never stored.
+    /// </summary>
+    EventOutlivesItsChange,
+
+    /// <summary>
+    /// An event joins its queue while earlier events of its state wait in the outbox. Breaks: the events of one state
+    /// keep their order.
+    /// </summary>
+    EventOvertakesOutbox,
+
+    /// <summary>
+    /// A reader moves events from the outbox after it has lost the queue. Breaks: an event has one place in its queue,
+    /// which no reader has passed.
+    /// </summary>
+    MoverIgnoresFence,
+
+    /// <summary>
+    /// A checkpoint omits the streams that wait. Breaks: every acknowledged event reaches each subscriber, a dead letter
+    /// or a counted loss.
+    /// </summary>
+    CheckpointOmitsWaiting,
+
+    /// <summary>
+    /// The size limit removes undelivered events, and no loss is counted. Breaks the same rule.
+    /// </summary>
+    RetentionHidesLoss,
+
+    /// <summary>
     /// A state's write does not require its guard. Breaks: no write misses an index.
     /// </summary>
     WriteIgnoresGuard,

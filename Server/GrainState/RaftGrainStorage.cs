@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Orleans.Transactions;
@@ -8,8 +9,9 @@ using Orleans.Transactions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each grain state as a record. The ETag is the record's version.</summary>
-internal sealed class RaftGrainStorage(
-    StateStore states, IActivatorProvider activators, IGrainContextAccessor contexts, OwnDeath death) : IGrainStorage
+/// <param name="outboxes">Null in a silo without streams.</param>
+internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider activators, IGrainContextAccessor contexts,
+    OwnDeath death, IOutboxes? outboxes = null) : IGrainStorage
 {
     // Orleans passes the same IGrainState object in all calls for one state of one activation.
     private readonly ConditionalWeakTable<object, OwnedState> _owners = [];
@@ -25,7 +27,7 @@ internal sealed class RaftGrainStorage(
         StoredRecord? record = owned is not null
             ? await owned.Owner.LoadAsync(cancellationToken)
             : await states.ReadAsync(state, cancellationToken);
-        OutboxOf(grainId)?.Discard(grainState, grainState.State);
+        OutboxOf(grainId)?.NoteRead(new(stateName, grainState, grainState.State), takesEvents: owned is null);
         grainState.State = record?.Value is { } bytes
             ? await state.DeserializeAsync<T>(bytes, states.Options, cancellationToken) ?? Create<T>()
             : Create<T>();
@@ -59,6 +61,10 @@ internal sealed class RaftGrainStorage(
             && (await states.ChangeAsync<TransactionalStateRecord<T>>(
                 state, stored.Version, new StateChange(null, StateFacts.None) { KeepsRow = true }, token)).Applied);
 
+    /// <summary>Null unless the caller is the grain itself, in a silo with streams.</summary>
+    public IOutbox? OutboxOf(GrainId grain) =>
+        outboxes is not null && contexts.GrainContext?.GrainId == grain ? outboxes.Current : null;
+
     private async Task WriteTransactionalAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
         string? expected = grainState.ETag;
@@ -70,12 +76,36 @@ internal sealed class RaftGrainStorage(
         grainState.RecordExists = true;
     }
 
+    private Task ChangeAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token) =>
+        OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State)) is { } events
+            ? ChangeWithEventsAsync(state, grainState, clears, events, token)
+            : ChangeAsync(state, grainState, clears, events: null, token);
+
+    private async Task ChangeWithEventsAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, CancellationToken token)
+    {
+        try
+        {
+            await ChangeAsync(state, grainState, clears, events, token);
+        }
+        catch (Exception failure)
+        {
+            events.NoteFailed(mustBeUndone: failure is UniqueIndexException);
+            throw;
+        }
+    }
+
     private async Task ChangeAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token)
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, CancellationToken token)
     {
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
         string? expected = grainState.ETag;
-        IStagedEvents? events = OutboxOf(state.Grain)?.EventsOf(grainState, grainState.State);
+        if (events?.Accept(change.Value) == false)
+        {
+            throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has changed since a write "
+                + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "
+                + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", expected, expected);
+        }
         await states.Options.SaveNamesAsync(token);
         RecordWrite write = await states.ChangeAsync<T>(
             state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
@@ -87,13 +117,10 @@ internal sealed class RaftGrainStorage(
                 write.Version.ETag, expected);
         }
         grainState.ETag = state.ETagAfter(write, expected);
-        events?.NoteCommitted();
+        events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
         if (clears) grainState.State = Create<T>();
     }
-
-    private IOutbox? OutboxOf(GrainId grain) =>
-        contexts.GrainContext is { } context && context.GrainId == grain ? context.GetComponent<IOutbox>() : null;
 
     private T Create<T>() => activators.GetActivator<T>().Create();
 

@@ -1,4 +1,5 @@
 using Orleans.Providers.Streams.Common;
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
@@ -133,6 +134,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     /// <summary>Notes which streams lose events with the given segments, and returns their number.</summary>
     public int NoteRemoved(IEnumerable<Segment> segments)
     {
+        if (queue.Runtime.Faults.Has(FaultPoint.RetentionHidesLoss)) return 0;
         Dictionary<Guid, long> lastRemoved = [];
         foreach ((Guid hash, long last) in segments.SelectMany(segment => segment.Streams))
             lastRemoved[hash] = Math.Max(last, lastRemoved.GetValueOrDefault(hash));
@@ -156,7 +158,8 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     /// </summary>
     public async Task<HistoryPage?> LoadAsync(OpenStream stream, long first, int mostRows)
     {
-        await _loads.WaitAsync(queue.Stopping);
+        // With a token, the wait would resume by way of the thread pool. A reader that stops ends all loads anyway.
+        await _loads.WaitAsync(CancellationToken.None);
         try
         {
             HistoryPage page = await index.ReadAsync(stream.Name, first, Math.Max(mostRows, LeastPageRows));

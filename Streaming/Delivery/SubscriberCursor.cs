@@ -74,8 +74,9 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     {
         List<QueuedRow> rows = row.Sequence >= stream.CachedFrom ? stream.Rows : _page?.Rows ?? [];
         int at = OpenStream.IndexOf(rows, row.Sequence);
+        // The page and the cache can each have their own copy of the row.
         return at < rows.Count && rows[at].Sequence == row.Sequence
-            ? rows.Skip(at).TakeWhile(next => next.Sequence == row.Sequence || !stream.Subscribers.Holds(next))
+            ? rows.Skip(at + 1).TakeWhile(next => !stream.Subscribers.Holds(next)).Prepend(row)
             : [row];
     }
 

@@ -1,105 +1,107 @@
-using System.Globalization;
 using System.Security.Cryptography;
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Streaming;
 
 /// <summary>The events that an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
-/// An event stays here until a write with it has succeeded, as changes stay in the state object. A write that is
-/// repeated after a lost answer expects the same version, so at most one of the attempts is applied.
+/// Invariant: an event is stored only with the change that it describes. After a failed write the grain may have undone
+/// that change, which only an unchanged value rules out. A write that is repeated after a lost answer expects the same
+/// version, so at most one of the attempts is applied.
 /// </remarks>
-internal sealed class Outbox : IOutbox
+internal sealed class Outbox(Func<string, Publisher> publisherOf)
 {
     private const int MostEvents = 1000;
     private const int MostBytes = 512 << 10;
 
-    private readonly List<Staged> _staged = [];
+    private static readonly AsyncLocal<object?> s_call = new();
 
-    public static Outbox Of(IGrainContext grain, Publisher publisher)
-    {
-        if (grain.GetComponent<IOutbox>() is Outbox known) return known;
-        var outbox = new Outbox();
-        grain.SetComponent<IOutbox>(outbox);
-        grain.Deactivated.ContinueWith(_ =>
-        {
-            if (outbox._staged.Count > 0) StreamLog.LeftStaged(publisher.Logger, grain.GrainId, outbox._staged.Count);
-        }, publisher.Runtime.Scheduler).Ignore();
-        return outbox;
-    }
+    private readonly EventPlanner _planner = new(publisherOf);
 
-    /// <param name="isOfState">Recognizes the state that the event belongs to; null for the next one that is written.
-    /// </param>
-    public void Add(Publisher publisher, EventRow row, Func<object?, bool>? isOfState)
+    public List<StagedEvent> Staged { get; init; } = [];
+
+    /// <param name="stateName">Null for the next state that is written.</param>
+    /// <param name="isOfState">See <see cref="StagedEvent.IsOfState"/>.</param>
+    public void Add(string provider, EventRow row, string? stateName = null, Func<object?, bool>? isOfState = null)
     {
         byte[] bytes = row.Encode();
-        if (_staged.Count == MostEvents || _staged.Sum(staged => staged.Row.Length) + bytes.Length > MostBytes)
+        if (Staged.Count == MostEvents || Staged.Sum(staged => staged.Row.Length) + bytes.Length > MostBytes)
             throw new ArgumentException($"A grain may stage {MostEvents} events, with {MostBytes} bytes together. This "
                 + $"event has {bytes.Length} bytes and was not staged. Write the state first, or make the event "
                 + "smaller.");
-        _staged.Add(new Staged(publisher, row.Stream, bytes, isOfState));
+        Staged.Add(new(provider, bytes) { StateName = stateName, IsOfState = isOfState, Call = s_call.Value ??= new() });
     }
 
-    public IStagedEvents? EventsOf(object holder, object? state)
+    /// <summary>Drops the newest event that has this stream and content; false if there is none.</summary>
+    public bool Remove(string provider, EventRow row)
     {
-        Staged[] events = [.. _staged.Where(staged => staged.BelongsTo(holder, state))];
-        // After a write with an unknown outcome, no other state may take these events.
-        foreach (Staged staged in events) staged.Holder = holder;
-        return events.Length == 0 ? null : new Write(this, events);
+        int found = Staged.FindLastIndex(staged => staged.Provider == provider && staged.Decode() is var other
+            && other.Stream.Hash == row.Stream.Hash && other.Events[0].AsSpan().SequenceEqual(row.Events[0]));
+        if (found >= 0) Staged.RemoveAt(found);
+        return found >= 0;
     }
 
-    public void Discard(object holder, object? state) => _staged.RemoveAll(staged => staged.BelongsTo(holder, state));
-
-    private sealed class Staged(Publisher publisher, StreamName stream, byte[] row, Func<object?, bool>? isOfState)
+    /// <summary>Lets the events of failed writes go with the next write, whatever it stores.</summary>
+    public void KeepAll()
     {
-        public Publisher Publisher => publisher;
-
-        public StreamName Stream => stream;
-
-        public byte[] Row => row;
-
-        public object? Holder { get; set; }
-
-        public bool BelongsTo(object holder, object? state) =>
-            Holder is null ? isOfState?.Invoke(state) != false : Holder == holder;
+        foreach (StagedEvent staged in Staged) (staged.FailedValue, staged.IsRefused) = (null, false);
     }
 
-    private sealed class Write(Outbox outbox, Staged[] events) : IStagedEvents
+    public void Discard(HeldState state) => Staged.RemoveAll(staged => staged.BelongsTo(state));
+
+    /// <inheritdoc cref="IOutbox.Take"/>
+    public IStagedEvents? Take(HeldState state)
     {
+        if (Staged.Count == 0) return null;
+        List<StagedEvent> events = Staged.FindAll(staged => staged.BelongsTo(state));
+        foreach (StagedEvent staged in events) (staged.Holder, staged.StateName) = (state.Holder, state.Name);
+        return events.Count == 0 ? null : new Write(this, events, publisherOf(events[0].Provider).Runtime.Faults);
+    }
+
+    private sealed class Write(Outbox outbox, List<StagedEvent> events, FaultPoints faults) : IStagedEvents
+    {
+        // Null until the state is serialized. A value is hashed only if a write fails.
+        private Func<byte[]>? _hash;
+        private Action<long>? _noteVersion;
+
+        public bool Accept(ReadOnlyMemory<byte>? value)
+        {
+            _hash = () => value is { } bytes ? SHA256.HashData(bytes.Span) : [0];
+            if (events.TrueForAll(staged => staged.FailedValue is null) || faults.Has(FaultPoint.EventOutlivesItsChange))
+                return true;
+            byte[] hash = _hash();
+            // A call that stages its events again is no repeat of the refused write, even with the same value.
+            bool hasNew = events.Exists(staged => staged.FailedValue is null);
+            HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused && (hasNew || Differs(staged)))];
+            events.RemoveAll(undone.Contains);
+            outbox.Staged.RemoveAll(undone.Contains);
+            return !events.Exists(Differs);
+
+            bool Differs(StagedEvent staged) => staged.FailedValue?.AsSpan().SequenceEqual(hash) == false;
+        }
+
         public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token)
         {
-            string owner = Convert.ToHexStringLower(SHA256.HashData(stateKey).AsSpan(..16));
-            Dictionary<string, long> orders = [];
-            var plan = new WritePlan();
-            for (int i = 0; i < events.Length; i++)
-            {
-                Staged staged = events[i];
-                Queues queues = await staged.Publisher.GetQueuesAsync();
-                queues.CheckSize(staged.Stream, staged.Row.Length);
-                string prefix = $"{queues.Keys[queues.NumberOf(staged.Stream)].Outbox}{owner}/";
-                if (!orders.TryGetValue(prefix, out long order))
-                    orders[prefix] = order = version > 0
-                        ? version
-                        : await OrderAfterAsync(staged.Publisher, prefix, token);
-                plan.Put(ProviderKeys.Encode($"{prefix}{order:x16}-{i:d3}"), staged.Row, Reason.Event);
-            }
+            (WritePlan plan, _noteVersion) = await outbox._planner.PlanAsync(events, stateKey, version, token);
             return plan;
         }
 
-        public void NoteCommitted() => outbox._staged.RemoveAll(events.ToHashSet().Contains);
-
-        /// <summary>
-        /// The versions of a state put its events in order. A state that was deleted has no version, and its new events
-        /// must follow those that are still in the outbox.
-        /// </summary>
-        private static async Task<long> OrderAfterAsync(Publisher publisher, string prefix, CancellationToken token)
+        public void NoteCommitted(long version)
         {
-            var last = new ScanOptions(Limit: 1, Reverse: true);
-            await foreach (KeyValueEntry row in publisher.Store.ScanAsync(KeyRange.Prefix(prefix), last, token))
-                return long.Parse(row.Key.Span.Slice(prefix.Length, 16), NumberStyles.AllowHexSpecifier,
-                    CultureInfo.InvariantCulture) + 1;
-            return 0;
+            outbox.Staged.RemoveAll(events.ToHashSet().Contains);
+            _noteVersion?.Invoke(version);
+        }
+
+        public void NoteFailed(bool mustBeUndone)
+        {
+            byte[] hash = _hash?.Invoke() ?? [];
+            foreach (StagedEvent staged in events)
+            {
+                staged.FailedValue ??= hash;
+                // Another call does not see this failure, so its change may well stay.
+                staged.IsRefused |= mustBeUndone && staged.Call is not null && staged.Call == s_call.Value;
+            }
         }
     }
 }

@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -5,9 +6,10 @@ namespace Orleans.Raft.Streaming;
 
 /// <summary>Moves events from the outbox to the queue, each exactly once.</summary>
 /// <remarks>
-/// An append cannot be part of a transaction. So the mover appends an empty row for each event, and then one
-/// transaction fills those rows and deletes the events from the outbox. Invariant: a reader passes an empty row only
-/// after the fence has shown that no such transaction can still commit.
+/// The outbox holds the events that their write could not append (see <see cref="EventPlanner"/>). The formats of 0.3.0
+/// have no append in a transaction. So the mover appends an empty row for each event, and then one transaction fills those
+/// rows and deletes the events from the outbox. Invariant: a reader passes an empty row only after the fence has shown
+/// that no such transaction can still commit.
 /// </remarks>
 internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisposable
 {
@@ -33,7 +35,9 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
             StoreTransaction move = queue.Store.Transaction();
             for (int i = 0; i < rows.Count; i++)
                 move.Delete(rows[i].Key).Put(queue.Events.KeyOf(places[i]), rows[i].Value);
-            await fence.CommitAsync(move);
+            await (queue.Runtime.Faults.Has(FaultPoint.MoverIgnoresFence)
+                ? move.CommitAsync(queue.Stopping)
+                : fence.CommitAsync(move));
         }
         catch (KeyValueException failure) when (failure is StoreFullException or UpgradeNeededException)
         {

@@ -1,6 +1,9 @@
 namespace Orleans.Raft.Streaming;
 
-/// <summary>Wakes one waiting loop. A signal that comes while the loop works ends its next wait at once.</summary>
+/// <summary>
+/// Wakes one waiting loop. A signal that comes while the loop works ends its next wait at once. The loop resumes on its
+/// own scheduler, never by way of the thread pool.
+/// </summary>
 internal sealed class Signal(TimeProvider time)
 {
     private TaskCompletionSource _set = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -9,9 +12,12 @@ internal sealed class Signal(TimeProvider time)
 
     public async Task WaitAsync(TimeSpan timeout, CancellationToken token)
     {
-        await _set.Task.WaitAsync(timeout, time, token)
-            .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        if (!_set.Task.IsCompleted)
+        {
+            using ITimer timer = time.CreateTimer(_ => Set(), null, timeout, Timeout.InfiniteTimeSpan);
+            using (token.Register(Set)) await _set.Task;
+        }
         token.ThrowIfCancellationRequested();
-        if (_set.Task.IsCompleted) _set = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _set = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

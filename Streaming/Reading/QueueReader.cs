@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -181,7 +182,8 @@ internal sealed class QueueReader : IDisposable
         await _index.StoreAsync(_fence.Reader, token);
         ReaderRecord record = _record! with { Indexed = _index.Stored, Removed = _index.Removed,
             Waiting = _cache.Sweep() };
-        await _fence.WriteAsync(record, token);
+        await _fence.WriteAsync(
+            _queue.Runtime.Faults.Has(FaultPoint.CheckpointOmitsWaiting) ? record with { Waiting = [] } : record, token);
         (_record, _checkpointed) = (record, _queue.Runtime.Time.GetTimestamp());
     }
 

@@ -22,6 +22,12 @@ public sealed class SharedCluster : IAsyncLifetime
     public const string Filtered = "filtered";
     public const string Small = "small";
     public const string ShortLived = "short-lived";
+
+    /// <summary>A grain storage that refuses states of more than 1,000 bytes.</summary>
+    public const string SmallStates = "small-states";
+
+    /// <summary>A grain storage of another provider.</summary>
+    public const string Foreign = "foreign";
     public const string OnlyOnClient = "only-on-client";
 
     /// <summary>The messages of exceptions that the option <c>IsOutage</c> knows.</summary>
@@ -61,6 +67,8 @@ public sealed class SharedCluster : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Cluster = Build(3, silo => silo
+            .AddOrleansRaftGrainStorage(SmallStates, options => options.MaxStateBytes = 1000).AddMemoryGrainStorage(Foreign)
+            .AddStateIndex<NameClaim>("name", claim => claim.Name, unique: true)
             .AddOrleansRaftStreams(Streams, Quick).AddOrleansRaftStreams(Streams, Judge)
             .AddOrleansRaftStreams(Uncached, Quick).AddOrleansRaftStreams(Uncached, options => options.CacheBytes = 0)
             .AddOrleansRaftStreams(Filtered, Quick).AddStreamFilter<MultiplesFilter>(Filtered)

@@ -1,0 +1,53 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Orleans.Metadata;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>Gives each activation of a silo its outbox.</summary>
+internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers)
+    : IOutboxes, IConfigureGrainContextProvider, IConfigureGrainContext
+{
+    private readonly ILogger _logger = loggers.CreateLogger("Orleans.Raft.Streaming");
+    private readonly ProviderRuntime _runtime = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+
+    public IOutbox Current => ActivationOutbox.Of(Contexts.GrainContext);
+
+    /// <summary>The accessor depends on Orleans' catalog, which depends on this class.</summary>
+    private IGrainContextAccessor Contexts => field ??= services.GetRequiredService<IGrainContextAccessor>();
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton<Outboxes>();
+        services.TryAddSingleton<IOutboxes>(provider => provider.GetRequiredService<Outboxes>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IConfigureGrainContextProvider, Outboxes>(
+            provider => provider.GetRequiredService<Outboxes>()));
+    }
+
+    public Publisher PublisherOf(string provider) => services.GetKeyedService<Publisher>(provider)
+        ?? throw new InvalidOperationException($"The grain has migrated with events for the streams '{provider}', which "
+            + "this silo lacks. Nothing was written.");
+
+    /// <summary>Warns if events are left when an activation has ended.</summary>
+    public void AfterDeactivation(IGrainContext grain, Func<int> countStaged) => grain.Deactivated.ContinueWith(_ =>
+    {
+        if (countStaged() is > 0 and var count) StreamLog.LeftStaged(_logger, grain.GrainId, count);
+    }, _runtime.Scheduler).Ignore();
+
+    public bool TryGetConfigurator(
+        GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator)
+    {
+        // Stateless workers do not migrate, and their shared context has no lifecycle.
+        bool migrates = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy)
+            != "StatelessWorkerPlacement";
+        configurator = migrates ? this : null;
+        return migrates;
+    }
+
+    /// <summary>Orleans hands a migrated activation's data only to participants that exist before the grain does.</summary>
+    public void Configure(IGrainContext context) =>
+        context.ObservableLifecycle.AddMigrationParticipant(ActivationOutbox.Of(context));
+}
