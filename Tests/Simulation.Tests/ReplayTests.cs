@@ -25,6 +25,13 @@ public class ReplayTests
     }
 
     [Fact]
+    public void A_seed_gives_the_same_run_of_streams()
+    {
+        var options = new SimulationOptions { Seed = 7, Streams = true, Duration = TimeSpan.FromSeconds(Effort.Of(3, thorough: 12)) };
+        Assert.Equal(Simulator.Simulation.Run(options).TraceHash, Simulator.Simulation.Run(options).TraceHash);
+    }
+
+    [Fact]
     public void Another_seed_gives_another_trace()
     {
         var options = new SimulationOptions { Duration = TimeSpan.FromSeconds(1) };

@@ -52,14 +52,18 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
         SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 3, Groups = 1 }, output);
 
-    /// <summary>Runs seeds until the application has done every kind of its work.</summary>
     [Fact]
-    public void No_violation_with_grain_states()
+    public void No_violation_with_grain_states() => RunUntilSeen(Short with { States = true }, [.. StateClients.AllWork]);
+
+    [Fact]
+    public void No_violation_with_streams() => RunUntilSeen(Short with { Streams = true }, [.. StreamWorld.AllWork]);
+
+    /// <summary>Runs seeds until the application has done every kind of its work.</summary>
+    private void RunUntilSeen(SimulationOptions options, List<string> unseen)
     {
-        List<string> unseen = [.. StateClients.AllWork];
         for (ulong seed = 301; unseen.Count > 0 && seed < 301 + MostSeeds; seed++)
         {
-            SimulationResult run = SeedRun.RequireOk(Short with { Seed = seed, States = true }, output);
+            SimulationResult run = SeedRun.RequireOk(options with { Seed = seed }, output);
             unseen.RemoveAll(work => run.TransactionWork[work] > 0);
         }
         Assert.Empty(unseen);

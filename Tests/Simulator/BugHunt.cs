@@ -21,8 +21,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         {
             var watch = Stopwatch.StartNew();
             SimulatedStorage storage = options.Storage ?? StorageOf(bug);
-            bool states = options.States || NeedsStates(bug);
-            SimulationResult? result = Find(options with { Bug = bug, Storage = storage, States = states }, firstSeed, seeds);
+            SimulationResult? result = Find(WithWorkFor(bug, options) with { Bug = bug, Storage = storage }, firstSeed, seeds);
             if (result is not null) found++;
             output.WriteLine(result is null
                 ? string.Create(CultureInfo.InvariantCulture,
@@ -35,8 +34,13 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         return found == bugs.Count;
     }
 
-    /// <summary>The bugs of grain state are the last in their list.</summary>
-    public static bool NeedsStates(FaultPoint bug) => bug >= FaultPoint.WriteIgnoresGuard;
+    /// <summary>Adds the application that reaches a bug. Those of streams, and then of states, end their list.</summary>
+    public static SimulationOptions WithWorkFor(FaultPoint bug, SimulationOptions options) => bug switch
+    {
+        >= FaultPoint.WriteIgnoresGuard => options with { States = true },
+        >= FaultPoint.EventOutlivesItsChange => options with { Streams = true },
+        _ => options,
+    };
 
     /// <summary>
     /// The kind of storage on which to look for a bug by default: disks, unless the bug needs storage that several

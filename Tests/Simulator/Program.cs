@@ -39,6 +39,10 @@ var states = new Option<bool>("--states")
 {
     Description = "Simulate an application: grain states, their indexes, their expiry and the move of their keys.",
 };
+var streams = new Option<bool>("--streams")
+{
+    Description = "Simulate an application with streams: queues, staged events, rival readers and retention.",
+};
 var verbose = new Option<bool>("--verbose") { Description = "Print every event. One seed at a time." };
 var bug = new Option<string?>("--bug")
 {
@@ -48,7 +52,7 @@ var bug = new Option<string?>("--bug")
 var root = new RootCommand("Runs the real store in virtual time under faults drawn from a seed, and checks it after "
     + "every step. Exit 1 on any failure.")
 {
-    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, states, verbose, bug,
+    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, states, streams, verbose, bug,
 };
 
 root.SetAction(parsed =>
@@ -69,6 +73,7 @@ root.SetAction(parsed =>
         Storage = ParseStorage(parsed.GetValue(storage)!),
         Engine = parsed.GetValue(engine),
         States = parsed.GetValue(states),
+        Streams = parsed.GetValue(streams),
     };
     TimeSpan? limit = parsed.GetValue(minutes) is { } m ? TimeSpan.FromMinutes(m) : null;
     if (parsed.GetValue(bug) is { } name)

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Simulator;
 public sealed class Simulation
 {
     private const double CallsPerSecond = 180;
-    private const double CallsPerSecondBesideStates = 15;
+    private const double CallsPerSecondBesideApplication = 15;
     private const int CallersPerProcess = 2;
 
     // Additional callers that only put their own keys.
@@ -37,6 +37,7 @@ public sealed class Simulation
     private readonly RangeClients _ranges;
     private readonly StateWorld? _world;
     private readonly StateClients? _states;
+    private readonly StreamWorld? _streams;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -85,7 +86,7 @@ public sealed class Simulation
         _cluster.ReadsWithWitnesses = 0.5;
         _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers)
         {
-            OtherKeys = options.States ? [.. StateWorld.SplitKeys] : [],
+            OtherKeys = [.. options.States ? StateWorld.SplitKeys : [], .. options.Streams ? StreamWorld.SplitKeys : []],
         };
         _processes = new ClientProcesses(_cluster);
         if (options.States)
@@ -93,6 +94,8 @@ public sealed class Simulation
             _world = new StateWorld(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation);
             _states = new StateClients(_world, new Random(_random.Next()));
         }
+        if (options.Streams)
+            _streams = new(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation) { Trace = _trace };
         _transactions = new TransactionClients(_cluster, _workload);
         _backups = new BackupClient(_cluster, NoteViolation, rows => _states?.CheckImage(rows));
         _ranges = new RangeClients(_cluster, _workload, NoteViolation);
@@ -151,7 +154,7 @@ public sealed class Simulation
             running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         // So do range deletes, which also make the watcher of all keys start again.
         if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
-        running.AddRange(_states?.Start(end) ?? []);
+        running.AddRange([.. _states?.Start(end) ?? [], .. _streams?.Start(end) ?? []]);
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
         RunUntil(() => running.All(client => client.HasEnded), TimeSpan.FromSeconds(60), "all clients ended");
@@ -208,7 +211,8 @@ public sealed class Simulation
     private List<Running<bool>> StartClients(TimeSpan end)
     {
         var pacer = new Pacer(
-            _cluster.Time, _options.States ? CallsPerSecondBesideStates : CallsPerSecond, new Random(_random.Next()));
+            _cluster.Time, _options.HasApplication ? CallsPerSecondBesideApplication : CallsPerSecond,
+            new Random(_random.Next()));
         int callers = _options.Clients + Writers;
         ClientProcess[] processes = [.. Enumerable.Range(0, (callers + CallersPerProcess - 1) / CallersPerProcess)
             .Select(_ => _processes.Start())];
@@ -231,6 +235,7 @@ public sealed class Simulation
         IEnumerable<Func<Task>> lastReads =
             _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
         if (_states is not null) lastReads = lastReads.Append(_states.CheckEndAsync);
+        if (_streams is not null) lastReads = lastReads.Prepend(_streams.CheckEndAsync);
         foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync))
         {
             if (_violations.Count > 0) return;
@@ -314,7 +319,7 @@ public sealed class Simulation
         Moves = _invariants.Moves,
         Faults = _faults.Counts,
         Situations = _invariants.Situations.Counts,
-        TransactionWork = new Dictionary<string, int>(_transactions.CountWork().Concat(_world?.Work ?? []))
+        TransactionWork = new Dictionary<string, int>([.. _transactions.CountWork(), .. _world?.Work ?? [], .. _streams?.Work ?? []])
         {
             ["backups"] = _backups.Backups,
             ["backups-of-changes"] = _backups.Extensions,

@@ -92,6 +92,8 @@ public sealed record SimulationResult
                     ? $"only {writes} states were written"
                     : null;
             }
+            if (Options.Streams)
+                return TransactionWork["deliveries"] is var taken && taken < 200 * share ? $"only {taken} events arrived" : null;
             if (WritesAcknowledged < 1000 * share) return $"only {WritesAcknowledged} writes were acknowledged";
             if (InHistory < 1200 * share) return $"the history has only {InHistory} operations";
             if (OutcomesUnknown * 10 * share > InHistory)

@@ -39,7 +39,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
             && (_run < SeedsThatSeeAll || options.Keep is not null || (Unseen.Length == 0 && !HasFewMerges));
     }
 
-    private bool HasFewWrites => !options.States
+    private bool HasFewWrites => !options.HasApplication
         && _run >= SeedsForAverage && _writes < FewestWritesPerSecond * options.Duration.TotalSeconds * _run;
 
     private bool HasFewMerges => _merges < _run && options.Faults.Contains(FaultKind.Merge);

@@ -73,7 +73,7 @@ public sealed class MembershipMutations
         FaultPoint.SnapshotConfigurationIgnored, "r1 goes by configuration 1", faults =>
     {
         Lone lone = CoreMutations.Start(faults);
-        Configuration later = Configuration.Create(5, [M(1), M(4)], []);
+        Core.Configuration later = Core.Configuration.Create(5, [M(1), M(4)], []);
         lone.Step(2, new InstallSnapshot(T(1), Id(1, 9), later));
         Assert.True(lone.Node.Configuration.Equals(later), $"r1 goes by {lone.Node.Configuration} after a snapshot");
     });
@@ -130,7 +130,7 @@ public sealed class MembershipMutations
     public void Detects_a_learner_that_campaigns() => Mutation.IsFound(
         FaultPoint.LearnerCampaigns, "r1 learns and is PreCandidate", faults =>
     {
-        var lone = new Lone(configuration: Configuration.Create(1, [M(2), M(3)], [M(1)]),
+        var lone = new Lone(configuration: Core.Configuration.Create(1, [M(2), M(3)], [M(1)]),
             change: options => options with { Faults = faults });
         lone.Tick(2 * ElectionTimeout);
         Assert.True(lone.Node.Role == Role.Follower, $"r1 learns and is {lone.Node.Role}");

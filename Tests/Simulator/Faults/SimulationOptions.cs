@@ -18,6 +18,12 @@ public sealed record SimulationOptions
     /// <summary>Whether most of the load is an application's: grain states, their indexes and their expiry.</summary>
     public bool States { get; init; }
 
+    /// <summary>Whether producers, grains with staged events, queues' readers and subscribers run. Default false.</summary>
+    public bool Streams { get; init; }
+
+    /// <summary>Whether an application takes the place of most calls of the store's own clients.</summary>
+    internal bool HasApplication => States || Streams;
+
     /// <summary>How long faults and load go on, in simulated time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(60);
 
@@ -66,6 +72,7 @@ public sealed record SimulationOptions
             if (Storage is { } storage) arguments += $" --storage {storage.ToString().ToLowerInvariant()}";
             if (Engine is { } engine) arguments += $" --engine {engine.ToString().ToLowerInvariant()}";
             if (States) arguments += " --states";
+            if (Streams) arguments += " --streams";
             if (Bug is { } bug) arguments += $" --bug {bug}";
             return Keep is null ? arguments : $"{arguments} --keep {(Keep.Count == 0 ? "none"
                 : string.Join(',', Keep.Order()))}";

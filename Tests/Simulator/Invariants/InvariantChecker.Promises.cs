@@ -147,7 +147,7 @@ internal sealed partial class InvariantChecker
     /// The joint configuration in the entry, if any. Its own majorities commit the entry, and the group leaves it right
     /// afterwards.
     /// </param>
-    private void CheckMajority(GroupRecord group, ulong index, ReplicaRecord by, Configuration? joint)
+    private void CheckMajority(GroupRecord group, ulong index, ReplicaRecord by, Core.Configuration? joint)
     {
         CommittedEntry entry = group.Committed[(int)index - 1];
         ReplicaRecord leader = group.Replicas.Values
@@ -182,7 +182,7 @@ internal sealed partial class InvariantChecker
     private static bool IsDecidedBy(ReplicaRecord record, Func<Member, bool> agrees) =>
         IsQuorum(record.Configurations.Now, agrees) || IsQuorum(record.Configurations.Before, agrees);
 
-    private static bool IsQuorum(Configuration configuration, Func<Member, bool> agrees) =>
+    private static bool IsQuorum(Core.Configuration configuration, Func<Member, bool> agrees) =>
         IsMajority(configuration.Voters, agrees)
         && (!configuration.IsJoint || IsMajority(configuration.Outgoing, agrees));
 

@@ -23,7 +23,7 @@ internal sealed partial class InvariantChecker(
     private readonly Dictionary<Replica, (GroupRecord Group, ReplicaRecord Record)> _lives = [];
     private readonly Dictionary<Replica, ReplicaRecord> _earlier = [];
     private readonly EngineWaits _engineWaits = new(cluster, violated);
-    private readonly Queue<(GroupRecord Group, ulong Index, ReplicaRecord By, Configuration? Joint)> _unchecked = [];
+    private readonly Queue<(GroupRecord Group, ulong Index, ReplicaRecord By, Core.Configuration? Joint)> _unchecked = [];
 
     // The number of failed operations on each node's disk or database at the last check.
     private readonly Dictionary<NodeName, long> _failed = [];
@@ -205,10 +205,10 @@ internal sealed partial class InvariantChecker(
     }
 
     /// <summary>The joint configuration in an entry; null if the entry holds none, or was compacted.</summary>
-    private static Configuration? JointAt(RaftLog log, LogIndex index)
+    private static Core.Configuration? JointAt(RaftLog log, LogIndex index)
     {
         if (index <= log.Compacted.Index || log[index].Kind != EntryKind.Configuration) return null;
-        Invariant.Require(Configuration.TryDecode(log[index].Payload.Span, out Configuration configuration),
+        Invariant.Require(Core.Configuration.TryDecode(log[index].Payload.Span, out Core.Configuration configuration),
             $"the configuration at {index} cannot be read");
         return configuration.IsJoint ? configuration : null;
     }

@@ -42,8 +42,8 @@ internal sealed class ReplicaRecord(ReplicaId id, NodeName node)
     /// The replica's Raft configurations before and after the last simulation step. An election or commit during that
     /// step needed a quorum of one of the two.
     /// </summary>
-    public (Configuration Before, Configuration Now) Configurations { get; set; } =
-        (Configuration.None, Configuration.None);
+    public (Core.Configuration Before, Core.Configuration Now) Configurations { get; set; } =
+        (Core.Configuration.None, Core.Configuration.None);
 
     /// <summary>
     /// The current instance of the replica, which changes each time it is reopened; null before the first instance is
