@@ -17,8 +17,11 @@ internal static class KvTool
 {
     private const int BadStart = 2;
 
-    /// <summary>How long refused connections are retried. The same as the default deadline of a call.</summary>
-    private static readonly TimeSpan RetryLimit = TimeSpan.FromSeconds(5);
+    /// <summary>
+    /// Refused connections are retried for 5 s, the default deadline of a call. Attempts that take long, as on a busy
+    /// machine, end only with <c>--connect-within</c>.
+    /// </summary>
+    private const int MostRetries = 20;
 
     private static readonly TimeSpan ConnectRetry = TimeSpan.FromMilliseconds(250);
 
@@ -133,13 +136,12 @@ internal static class KvTool
     /// <summary>Waits for silos that are starting, but not for one that has refused this client.</summary>
     private sealed class Retries(ClientSecurity security) : IClientConnectionRetryFilter
     {
-        private readonly long _start = TimeProvider.System.GetTimestamp();
+        private int _retries;
 
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {
             await Task.Delay(ConnectRetry, cancellationToken);
-            return (security.Refusal ?? security.OtherCluster) is null
-                && TimeProvider.System.GetElapsedTime(_start) < RetryLimit;
+            return (security.Refusal ?? security.OtherCluster) is null && ++_retries < MostRetries;
         }
     }
 }
