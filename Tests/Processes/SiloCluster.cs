@@ -12,6 +12,7 @@ public sealed class SiloCluster : IDisposable
 
     private static readonly TimeSpan ReadyDeadline = TimeSpan.FromMinutes(3);
 
+    private readonly Lock _lock = new();
     private readonly string _directory;
     private readonly IReadOnlyList<SiloSeat> _seats;
     private readonly int _formed;
@@ -20,6 +21,7 @@ public sealed class SiloCluster : IDisposable
     private readonly Dictionary<int, string> _otherAssemblies = [];
     private readonly Dictionary<int, string[]> _ownArguments = [];
     private readonly Dictionary<int, (IReadOnlyList<string> Entrance, string Directory)> _disks = [];
+    private bool _isDisposed;
 
     /// <summary>Creates a cluster of three silos on this machine's loopback.</summary>
     /// <param name="directory">Holds the silos' data, membership and logs.</param>
@@ -87,7 +89,7 @@ public sealed class SiloCluster : IDisposable
     {
         try
         {
-            await Task.WhenAll(_silos.Select(silo => silo!.Ready)).WaitAsync(deadline, cancellation);
+            await Task.WhenAll(Enumerable.Range(0, _silos.Count).Select(KeepStartingAsync)).WaitAsync(deadline, cancellation);
         }
         catch (TimeoutException late)
         {
@@ -121,7 +123,32 @@ public sealed class SiloCluster : IDisposable
 
     public void Dispose()
     {
+        lock (_lock) _isDisposed = true;
         foreach (SiloProcess? silo in _silos) silo?.Dispose();
+    }
+
+    /// <summary>
+    /// Does what a platform does with a silo that is declared dead while it starts. That happens on a busy machine,
+    /// because silos with slots have only three seconds to answer.
+    /// </summary>
+    private async Task KeepStartingAsync(int index)
+    {
+        while (true)
+        {
+            try
+            {
+                await _silos[index]!.Ready;
+                return;
+            }
+            catch (DeclaredDeadException) when (_arguments.Contains("--slots"))
+            {
+                lock (_lock)
+                {
+                    if (_isDisposed) throw;
+                    Start(index);
+                }
+            }
+        }
     }
 
     private void Start(int index)

@@ -40,14 +40,16 @@ public sealed class SiloProcess : IDisposable
             if (line.Data?.StartsWith($"ready {name}", StringComparison.Ordinal) == true) ready.TrySetResult();
         };
         var lastLines = new Queue<string>();
+        bool isDeclaredDead = false;
         process.ErrorDataReceived += (_, line) =>
         {
             if (line.Data is null)
             {
-                ready.TrySetException(new InvalidOperationException(
-                    $"{name} ended before it was ready. The end of {logFile}:\n{string.Join('\n', lastLines)}"));
+                string message = $"{name} ended before it was ready. The end of {logFile}:\n{string.Join('\n', lastLines)}";
+                ready.TrySetException(isDeclaredDead ? new DeclaredDeadException(message) : new InvalidOperationException(message));
                 return;
             }
+            isDeclaredDead |= line.Data.Contains("I have been told I am dead", StringComparison.Ordinal);
             File.AppendAllText(logFile, line.Data + Environment.NewLine);
             lastLines.Enqueue(line.Data);
             if (lastLines.Count > QuotedLines) lastLines.Dequeue();
@@ -91,3 +93,6 @@ public sealed class SiloProcess : IDisposable
         _process.Dispose();
     }
 }
+
+/// <summary>Orleans has ended a silo, because the others found it too slow.</summary>
+internal sealed class DeclaredDeadException(string message) : InvalidOperationException(message);
