@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 
 namespace Orleans.Raft.Bench;
 
@@ -17,6 +18,7 @@ internal static class StreamsCommand
         Option<int> bytes = BenchOptions.Count("--value-bytes", 8, 1 << 19, "Size of an event.", 200);
         Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "How long each run takes.", 5);
         Option<int> runs = BenchOptions.Count("--runs", 1, 1000, "Rounds after the warm-up; medians are printed.", 3);
+        Option<int> warm = BenchOptions.Count("--warm-seconds", 0, 3600, "How long the silos work before the trials.", 90);
         var schema = new Option<string>("--adonet-sql")
         {
             Description = "The file PostgreSQL-Streaming.sql from Orleans' source.",
@@ -26,7 +28,7 @@ internal static class StreamsCommand
             new Command("streams", "Events through three silos: on the store's streams, and on Orleans' ADO.NET "
             + "streams on one PostgreSQL server. Silos and server are started for it, and removed afterwards.")
         {
-            schema, producers, bytes, seconds, runs, options.Data,
+            schema, producers, bytes, seconds, runs, warm, options.Data,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -38,11 +40,41 @@ internal static class StreamsCommand
             };
             await cluster.StartAsync(duration, cancellation);
             Console.WriteLine($"{MachineFacts.Describe(data)}; events of {parsed.GetValue(bytes)} bytes");
-            await CompareAsync(new StreamLoad(cluster, parsed.GetValue(bytes), cancellation),
-                parsed.GetValue(producers),
-                duration, parsed.GetValue(runs));
+            var load = new StreamLoad(cluster, parsed.GetValue(bytes), cancellation);
+            await WarmAsync(load, parsed.GetValue(producers), duration, TimeSpan.FromSeconds(parsed.GetValue(warm)));
+            await CompareAsync(load, parsed.GetValue(producers), duration, parsed.GetValue(runs));
+            await CompareWritesAsync(load, parsed.GetValue(producers), duration, parsed.GetValue(runs));
         });
         return command;
+    }
+
+    /// <summary>Gives the compiler time to optimize both providers.</summary>
+    private static async Task WarmAsync(StreamLoad load, int producers, TimeSpan duration, TimeSpan time)
+    {
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < time;)
+        {
+            await load.RunAsync(ApplicationSilo.AdoNetStreams.Keys.First(), producers, duration, TimeSpan.Zero);
+            await load.RunAsync(Ours, producers, duration, TimeSpan.Zero, ProducerStep.Stage);
+            await load.RunAsync(Ours, producers, duration, TimeSpan.Zero);
+        }
+    }
+
+    /// <summary>The second plain write is a twin of the first, and shows the noise.</summary>
+    private static async Task CompareWritesAsync(StreamLoad load, int producers, TimeSpan duration, int rounds)
+    {
+        ProducerStep[] steps = [ProducerStep.Write, ProducerStep.Stage, ProducerStep.Write];
+        List<StreamRun>[] results = [[], [], []];
+        for (int turn = 0; turn < steps.Length * rounds; turn++)
+            results[turn % steps.Length].Add(await load.RunAsync(Ours, producers, duration, TimeSpan.Zero, steps[turn % steps.Length]));
+        var table = new MarkdownTable("write", "per second", "costs plain writes");
+        foreach ((ProducerStep step, List<StreamRun> runs) in steps.Zip(results))
+        {
+            Samples rate = Of(runs, run => run.PerSecond);
+            table.Add([step == ProducerStep.Write ? "plain" : "with a staged event, delivered", rate.ToString("N0"),
+                Of(results[0], run => run.PerSecond).DividedBy(rate).ToString("0.00")]);
+        }
+        Console.WriteLine();
+        table.Write(Console.Out);
     }
 
     private static async Task CompareAsync(StreamLoad load, int producers, TimeSpan duration, int rounds)

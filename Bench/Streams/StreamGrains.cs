@@ -5,11 +5,23 @@ using Orleans.Streams.Core;
 
 namespace Orleans.Raft.Bench;
 
+/// <summary>What a producer does for each event.</summary>
+internal enum ProducerStep
+{
+    Publish,
+
+    /// <summary>Writes its state, and publishes nothing.</summary>
+    Write,
+
+    /// <summary>Writes its state with a staged event.</summary>
+    Stage,
+}
+
 /// <summary>Publishes to the stream with its own key.</summary>
 internal interface IProducerGrain : IGrainWithStringKey
 {
     /// <summary>Publishes one event after the other, and returns their number.</summary>
-    Task<int> PublishFor(string provider, int bytes, TimeSpan duration, TimeSpan pause);
+    Task<int> PublishFor(string provider, ProducerStep step, int bytes, TimeSpan duration, TimeSpan pause);
 }
 
 internal interface IConsumerGrain : IGrainWithStringKey
@@ -20,9 +32,10 @@ internal interface IConsumerGrain : IGrainWithStringKey
     Task<float[]> TakeDelays();
 }
 
-internal sealed class ProducerGrain : Grain, IProducerGrain
+internal sealed class ProducerGrain([PersistentState("last", ApplicationSilo.RaftStorage)] IPersistentState<List<byte[]>> last)
+    : Grain, IProducerGrain
 {
-    public async Task<int> PublishFor(string provider, int bytes, TimeSpan duration, TimeSpan pause)
+    public async Task<int> PublishFor(string provider, ProducerStep step, int bytes, TimeSpan duration, TimeSpan pause)
     {
         IAsyncStream<byte[]> stream = this.GetStreamProvider(provider)
             .GetStream<byte[]>(ConsumerGrain.Namespace, this.GetPrimaryKeyString());
@@ -33,7 +46,9 @@ internal sealed class ProducerGrain : Grain, IProducerGrain
             Random.Shared.NextBytes(content);
             // All silos run on one machine, so they share this clock.
             BinaryPrimitives.WriteInt64LittleEndian(content, Stopwatch.GetTimestamp());
-            await stream.OnNextAsync(content);
+            last.State = [content];
+            if (step == ProducerStep.Stage) this.StageEvent(stream, content);
+            await (step == ProducerStep.Publish ? stream.OnNextAsync(content) : last.WriteStateAsync());
             await Task.Delay(pause);
         }
         return count;

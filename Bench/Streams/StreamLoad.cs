@@ -21,12 +21,13 @@ internal sealed class StreamLoad(ApplicationCluster cluster, int eventBytes, Can
         await SendAsync(_running = provider, PersistentStreamProviderCommand.StartAgents);
     }
 
-    public async Task<StreamRun> RunAsync(string provider, int producers, TimeSpan duration, TimeSpan pause)
+    public async Task<StreamRun> RunAsync(
+        string provider, int producers, TimeSpan duration, TimeSpan pause, ProducerStep step = ProducerStep.Publish)
     {
         await SwitchToAsync(provider);
         // An agent registers each stream when it sees its first event.
-        await PublishAsync(provider, producers, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(2));
-        return await PublishAsync(provider, producers, duration, pause);
+        await PublishAsync(provider, step, producers, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(2));
+        return await PublishAsync(provider, step, producers, duration, pause);
     }
 
     /// <summary>The silos' share of one core while nothing is published.</summary>
@@ -46,14 +47,16 @@ internal sealed class StreamLoad(ApplicationCluster cluster, int eventBytes, Can
             .SendControlCommandToProvider<PersistentStreamProvider>(provider, (int)command, null);
     }
 
-    private async Task<StreamRun> PublishAsync(string provider, int producers, TimeSpan duration, TimeSpan pause)
+    private async Task<StreamRun> PublishAsync(
+        string provider, ProducerStep step, int producers, TimeSpan duration, TimeSpan pause)
     {
         long began = Stopwatch.GetTimestamp();
         float[][] delays = await Task.WhenAll(Enumerable.Range(0, producers).Select(async number =>
         {
             string key = $"{provider}/{number}";
             int count = await cluster.Grains.GetGrain<IProducerGrain>(key)
-                .PublishFor(provider, eventBytes, duration, pause);
+                .PublishFor(provider, step, eventBytes, duration, pause);
+            if (step == ProducerStep.Write) return new float[count];
             var consumer = cluster.Grains.GetGrain<IConsumerGrain>(key);
             while (await consumer.Count() < count)
             {
