@@ -119,6 +119,7 @@ internal sealed class QueueReader : IDisposable
         if (_outbox.Bell.Answer() && await _outbox.MoveAsync()) _bell.Ring();
         bool hasRoom = _record!.Waiting.Length < MostWaitingStreams;
         if (hasRoom && (_bell.Answer() || _polls > 0)) await ReadAsync();
+        else if (hasRoom) await AddAsync(_bell.TakeCarried().FindAll(item => item.Sequence > _index.Read.Sequence));
         if (_index.IsSegmentFull || UntilCheckpoint <= TimeSpan.Zero) await CheckpointAsync();
         if (_retention.IsDue) await RemoveAsync();
         if (hasRoom && _hasBacklog) return;
@@ -140,16 +141,21 @@ internal sealed class QueueReader : IDisposable
             if ((bytes += item.Value.Length) >= PageBytes) break;
         }
         if (items.Exists(item => item.Value.IsEmpty)) await _fence.CommitAsync(_queue.Store.Transaction());
+        await AddAsync(items);
+        _hasBacklog = items.Count == PageRows || bytes >= PageBytes;
+        _polls = items.Count >= BusyRows || _hasBacklog ? 16 : Math.Max(0, _polls - 1);
+        if (_polls > 0) _bell.StopListening();
+        else _bell.Listen();
+    }
+
+    private async Task AddAsync(List<QueueItem> items)
+    {
         foreach (QueueItem item in items)
         {
             EventRow? row = item.Value.IsEmpty ? null : await DecodeAsync(item);
             if (row is not null) _cache.Add(new QueuedRow(item.Sequence, row, item.Value.Length));
             _index.Add(item, row is { Events.Length: > 0 } ? row.Stream : null);
         }
-        _hasBacklog = items.Count == PageRows || bytes >= PageBytes;
-        _polls = items.Count >= BusyRows || _hasBacklog ? 16 : Math.Max(0, _polls - 1);
-        if (_polls > 0) _bell.StopListening();
-        else _bell.Listen();
     }
 
     private async ValueTask<EventRow?> DecodeAsync(QueueItem item)

@@ -16,7 +16,7 @@ public sealed partial class FaultPointTests
     [
         "Orleans.Raft.Testing", "Orleans.Raft.Simulator", "Orleans.Raft.Mutations", "Orleans.Raft.Fuzz",
         "Orleans.Raft.Storage", "Orleans.Raft.Storage.PostgreSql", "Orleans.Raft.KeyValue",
-        "Orleans.Raft.Extensions", "Orleans.Raft.EventSourcing",
+        "Orleans.Raft.Extensions", "Orleans.Raft.EventSourcing", "Orleans.Raft.Streaming",
         "Orleans.Raft.Embedded", // The program sees the internals of its library, which has no fault point.
         // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",

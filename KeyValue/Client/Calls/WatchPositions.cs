@@ -75,7 +75,7 @@ internal sealed class WatchPositions
             }
             else Write(buffer, position.Start, position.Version!.Value);
         }
-        return new WatchToken(buffer.ToArray());
+        return new WatchToken(buffer.ToArray()) { IsOfOneGroup = _all.Count == 1 };
     }
 
     private WatchPosition Whole() => new(_range.Start.ToArray(), _range.End.ToArray(), null);

@@ -35,6 +35,11 @@ public sealed class WatchToken
 
     internal ReadOnlySpan<byte> Content => _content.Span;
 
+    /// <summary>
+    /// Whether one group had the whole range at this position. Every change with a lower version was then reported before.
+    /// </summary>
+    internal bool IsOfOneGroup { get; init; }
+
     /// <summary>Restores a token from the text that <see cref="ToString"/> returned.</summary>
     /// <exception cref="KeyValueArgumentException">The text is not a watch token.</exception>
     public static WatchToken Parse(string text)

@@ -36,6 +36,18 @@ internal ref partial struct ParsedOperation
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
     }
 
+    /// <summary>Whether a group needs a higher <see cref="FeatureLevel"/> for this operation.</summary>
+    public readonly bool NeedsMoreThan(int level, StoreLimits limits)
+    {
+        if (Operation.LevelOf(Kind) > level) return true;
+        if (level >= FeatureLevel.EnqueueInTransaction || !Operation.HasContent(Kind)) return false;
+        var writes = new ByteReader(Writes);
+        ParsedOperation write = default;
+        for (bool isRead = true; isRead && write.Kind != OperationKind.Enqueue;)
+            isRead = TryReadTransactionWrite(ref writes, limits, ref write) == AnswerStatus.Ok;
+        return write.Kind == OperationKind.Enqueue;
+    }
+
     private static AnswerStatus ReadTransaction(
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
@@ -55,10 +67,10 @@ internal ref partial struct ParsedOperation
         {
             AnswerStatus status = TryReadTransactionWrite(ref reader, limits, ref part);
             if (status != AnswerStatus.Ok) return status;
-            operation.Enqueues |= part.Kind == OperationKind.Enqueue;
+            // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
+            if (part.Kind == OperationKind.Enqueue && operation.Kind == OperationKind.Prepare) return AnswerStatus.Malformed;
         }
-        // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
-        return operation is { Enqueues: true, Kind: OperationKind.Prepare } ? AnswerStatus.Malformed : AnswerStatus.Ok;
+        return AnswerStatus.Ok;
     }
 
     private static AnswerStatus ReadStep(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)

@@ -32,9 +32,6 @@ internal ref partial struct ParsedOperation
     public ReadOnlySpan<byte> Conditions;
     public long ConditionCount;
 
-    /// <summary>Whether one of a transaction's writes is an <see cref="OperationKind.Enqueue"/>.</summary>
-    public bool Enqueues;
-
     /// <summary>Split and Freeze: the version that the group must have. Absorb: the source's version.</summary>
     public ulong RangeVersion;
     public ulong ConfigVersion;
@@ -58,9 +55,6 @@ internal ref partial struct ParsedOperation
     /// <remarks>Expire uses this for the maximum number of rows.</remarks>
     public long TotalBytes;
     public uint Checksum;
-
-    /// <summary>The <see cref="FeatureLevel"/> that a group needs for this operation.</summary>
-    public readonly int Level => Enqueues ? FeatureLevel.EnqueueInTransaction : Operation.LevelOf(Kind);
 
     /// <summary>Parses an operation and checks it against the limits. Never throws.</summary>
     /// <param name="status"><see cref="AnswerStatus.Ok"/>, or the error status for rejecting the operation.</param>

@@ -68,20 +68,6 @@ public sealed class StagingGrain([PersistentState("a")] IPersistentState<TokenSt
     };
 }
 
-[GenerateSerializer]
-public sealed class NameClaim
-{
-    /// <summary>Has a unique index.</summary>
-    [Id(0)]
-    public string? Name { get; set; }
-
-    [Id(1)]
-    public int Count { get; set; }
-
-    [Id(2)]
-    public string Padding { get; set; } = "";
-}
-
 /// <summary>Stages events for changes that its storage may refuse.</summary>
 public sealed class ClaimingGrain([PersistentState("claim", SharedCluster.SmallStates)] IPersistentState<NameClaim> claim,
     [PersistentState("foreign", SharedCluster.Foreign)] IPersistentState<NameClaim> foreign) : MovingGrain, IClaimingGrain

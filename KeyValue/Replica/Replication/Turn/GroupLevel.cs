@@ -48,8 +48,9 @@ internal sealed class GroupLevel(Replica replica)
     {
         if (Number >= FeatureLevel.Highest.Number) return false;
         var commands = new CommandBatchReader(batch);
+        StoreLimits limits = replica.State.Limits;
         while (commands.MoveNext())
-            if (ParsedOperation.Parse(commands.Operation, replica.State.Limits, out _).Level > Number) return true;
+            if (ParsedOperation.Parse(commands.Operation, limits, out _).NeedsMoreThan(Number, limits)) return true;
         return false;
     }
 }
