@@ -90,6 +90,8 @@ public static class OrleansRaftStreamExtensions
             (provider, _) => new QueueAdapter(provider, provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, DeliveryFilter>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, IncomingFilter>());
+        services.TryAddSingleton(provider => new AbsentSubscribers(provider.GetRequiredService<IClusterManifestProvider>(),
+            provider.GetRequiredKeyedService<Publisher>(name).Runtime.Time));
         services.AddKeyedSingleton(name, (provider, _) => new Announcements(
             provider.GetRequiredService<IClusterManifestProvider>(),
             Announcement.KeyOf(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, name)));

@@ -48,7 +48,7 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
                 bytes += events[done].Length + prefix.Length + 32;
             LogHead head = Head;
             var rows = new WritePlan();
-            for (int i = first; i < done; i++) rows.Put(EventKey(head.Generation, head.Count + i), events[i], Reason.Event);
+            for (int i = first; i < done; i++) rows.Put(EventKey(head.Generation, head.Count + i), events[i], Reason.Log);
             if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done }, rows))
                 continue;
             await RefreshAsync();

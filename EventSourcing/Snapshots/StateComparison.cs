@@ -119,6 +119,10 @@ internal sealed class StateComparison
     {
         List<(object? Key, object? Value)> items = ItemsOf(one), others = ItemsOf(other);
         if (items.Count != others.Count) return false;
+        // With another comparer, later events would find other keys.
+        (object? comparer, object? otherComparer) = (Comparers.OwnOf(one), Comparers.OwnOf(other));
+        if (comparer?.GetType() != otherComparer?.GetType() || (comparer is StringComparer && !comparer.Equals(otherComparer)))
+            return false;
         if (MayChangeOrder(one))
         {
             items = [.. items.OrderBy(item => item.Key?.GetHashCode())];

@@ -14,7 +14,7 @@ internal interface IOutboxes
 /// <summary>The events that one activation has staged.</summary>
 internal interface IOutbox
 {
-    /// <summary>Drops the events of a state that was read, because reading drops the changes they describe.</summary>
+    /// <summary>Drops the events of a state that was read or cleared, because their changes are dropped too.</summary>
     /// <param name="takesEvents">Whether the state's writes can store events.</param>
     void NoteRead(HeldState state, bool takesEvents);
 

@@ -27,13 +27,13 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         StoredRecord? record = owned is not null
             ? await owned.Owner.LoadAsync(cancellationToken)
             : await states.ReadAsync(state, cancellationToken);
-        OutboxOf(grainId)?.NoteRead(new(stateName, grainState, grainState.State), takesEvents: owned is null);
-        grainState.State = record?.Value is { } bytes
+        T value = record?.Value is { } bytes
             ? await state.DeserializeAsync<T>(bytes, states.Options, cancellationToken) ?? Create<T>()
             : Create<T>();
+        Replace(state, grainState, value);
         grainState.ETag = record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
-        owned?.LastSequenceId = Kind<T>.LastSequenceId!(grainState.State);
+        owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
     }
 
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -119,7 +119,14 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         grainState.ETag = state.ETagAfter(write, expected);
         events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
-        if (clears) grainState.State = Create<T>();
+        if (clears) Replace(state, grainState, Create<T>());
+    }
+
+    /// <summary>Drops a state's unsaved changes, and in the same turn their events.</summary>
+    private void Replace<T>(StateRecord state, IGrainState<T> grainState, T value)
+    {
+        OutboxOf(state.Grain)?.NoteRead(new(state.Name, grainState, grainState.State), takesEvents: Kind<T>.LastSequenceId is null);
+        grainState.State = value;
     }
 
     private T Create<T>() => activators.GetActivator<T>().Create();

@@ -32,10 +32,12 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     {
         cursor.Identify(((GuidId)call.Request.GetArgument(0)!).Guid);
         // After a dead letter, a call without events moves the subscriber past it. That also ends the agent's backoff.
-        if (!await TrySendAsync(call, offer, offer.Row)) await TrySendAsync(call, offer, first: null);
+        if (await TrySendAsync(call, offer, offer.Row) || await TrySendAsync(call, offer, first: null)) return;
+        // The subscriber refuses even that, as a grain does whose activation fails. Its next event is offered anyway.
+        (call.Result, offer.IsAccepted, cursor.MustAsk) = (null, true, false);
     }
 
-    /// <returns>False if the call's event has become a dead letter.</returns>
+    /// <returns>False if the call was refused and is given up. Its event has then become a dead letter.</returns>
     private async Task<bool> TrySendAsync(IOutgoingGrainCallContext call, Offer offer, QueuedRow? first)
     {
         (EventBatch batch, EventPosition end) = Fill(first);
@@ -109,7 +111,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             RequestContext.Set(key, value);
     }
 
-    /// <summary>Notes a failed call, and returns whether its only event must become a dead letter.</summary>
+    /// <summary>Notes a failed call, and returns whether it is given up. It then has at most one event.</summary>
     private bool IsGivenUp(Exception failure, GrainId subscriber, QueuedRow? first, EventBatch batch, EventPosition end)
     {
         if (_failingSince is null)
@@ -132,7 +134,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             _waitedThrough = 0;
             return false;
         }
-        if (batch.Count == 0) return false;
+        if (batch.Count == 0) return true;
         if (_singlyUntil.IsBefore(end)) _singlyUntil = end;
         if (batch.Count > 1) return false;
         DateTimeOffset now = Runtime.Now;
@@ -146,11 +148,16 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         return _refusals >= LeastRefusals && now - _refusedSince >= cache.Queue.Options.DeadLetterAfter;
     }
 
-    /// <returns>True if the failure has made the call's event a dead letter.</returns>
+    /// <returns>True if the call is given up.</returns>
     private async Task<bool> HandleAsync(
         Exception failure, GrainId subscriber, QueuedRow? first, EventBatch batch, EventPosition end)
     {
         if (!IsGivenUp(failure, subscriber, first, batch, end)) return false;
+        if (batch.Count == 0)
+        {
+            cursor.Advance(end);
+            return true;
+        }
         (EventPosition position, byte[] refused) = batch.First;
         EventRow alone = first!.Content with { Events = [refused], OnlyFor = cursor.Subscription, AsksAll = false };
         await cache.Queue.SetAsideAsync(

@@ -54,4 +54,13 @@ internal static partial class StreamLog
     [LoggerMessage(544, LogLevel.Warning, "The client {Subscriber} has been gone for ClientDropTimeout. Its "
         + "subscription to {Stream} ends, and it will not get the events that wait for it.")]
     public static partial void Dropped(ILogger logger, GrainId subscriber, StreamName stream);
+
+    [LoggerMessage(555, LogLevel.Warning, "{Grain} writes a changed state after a unique index has refused it, so the "
+        + "{Count} events of the refused write are dropped. Call UnstageEvent to confirm that, or KeepStagedEvents to "
+        + "publish them.")]
+    public static partial void DroppedRefused(ILogger logger, GrainId grain, int count);
+
+    [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates with {Count} staged events. If its next silo runs 0.3.0 or "
+        + "lacks their streams, that silo stores the grain's changes without them.")]
+    public static partial void MayLoseStaged(ILogger logger, GrainId grain, int count);
 }

@@ -22,6 +22,8 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
 
     public Outbox Outbox => _outbox ??= Open([]);
 
+    private Outboxes Outboxes => grain.ActivationServices.GetRequiredService<Outboxes>();
+
     public static ActivationOutbox Of(IGrainContext grain)
     {
         if (grain.GetComponent<ActivationOutbox>() is not { } outbox) grain.SetComponent(outbox = new(grain));
@@ -61,6 +63,9 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
 
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
+        if (_outbox?.Staged is [var first, ..] staged
+            && grain.ActivationServices.GetKeyedService<Announcements>(first.Provider) is { Era: null })
+            StreamLog.MayLoseStaged(Outboxes.Logger, grain.GrainId, staged.Count);
         string[]? names = _statesAreUnknown ? null : Array.ConvertAll(_states, state => state.Name);
         if (dehydrationContext.TryAddValue(MigrationKey, new MovingOutbox(names, _outbox?.Staged ?? []))) _outbox = null;
     }
@@ -79,10 +84,13 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
 
     private Outbox Open(List<StagedEvent> staged)
     {
-        Outboxes outboxes = grain.ActivationServices.GetRequiredService<Outboxes>();
         // A grain that has undone a refused change need not drop its events.
-        outboxes.AfterDeactivation(grain, () => _outbox?.Staged.Count(one => !one.IsRefused) ?? 0);
-        return new Outbox(outboxes.PublisherOf) { Staged = staged };
+        Outboxes.AfterDeactivation(grain, () => _outbox?.Staged.Count(one => !one.IsRefused) ?? 0);
+        return new Outbox(Outboxes.PublisherOf)
+        {
+            Staged = staged,
+            Dropped = count => StreamLog.DroppedRefused(Outboxes.Logger, grain.GrainId, count),
+        };
     }
 
     /// <summary>Orleans tells a state's name only as the key under which the state would migrate.</summary>

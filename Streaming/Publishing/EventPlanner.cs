@@ -12,8 +12,8 @@ namespace Orleans.Raft.Streaming;
 /// </summary>
 internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
 {
-    // The outboxes that hold no event of a state. That stays true while the state has this version.
-    private (string Owner, long Version, HashSet<string> Outboxes)? _empty;
+    // For each state, the outboxes that hold none of its events. That stays true while the state has this version.
+    private readonly Dictionary<string, (long Version, HashSet<string> Outboxes)> _empty = [];
 
     /// <returns>The plan, and a call that takes the state's version after the commit.</returns>
     public async Task<(WritePlan Plan, Action<long>? NoteVersion)> PlanAsync(
@@ -25,7 +25,7 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
         var plan = new WritePlan();
         if (targets is not [{ Publisher: var publisher }, ..]) return (plan, null);
 
-        HashSet<string> empty = _empty is { } known && (known.Owner, known.Version) == (owner, version) ? known.Outboxes : [];
+        HashSet<string> empty = _empty.TryGetValue(owner, out var known) && known.Version == version ? known.Outboxes : [];
         bool isDirect = WritePlan.CanEnqueue(publisher.Store, targets.Select(target => target.Queue));
         Dictionary<string, long> orders = [];
         foreach (string outbox in targets.Select(target => target.Outbox).Distinct())
@@ -43,7 +43,7 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
             if (isDirect) plan.Enqueue(queue, events[i].Row, Reason.Event);
             else plan.Put(ProviderKeys.Encode($"{outbox}{orders[outbox]:x16}-{i:d3}"), events[i].Row, Reason.Event);
         }
-        return (plan, isDirect ? written => _empty = (owner, written, [.. empty, .. orders.Keys]) : null);
+        return (plan, isDirect ? written => _empty[owner] = (written, [.. empty, .. orders.Keys]) : null);
     }
 
     /// <summary>The order number after that of a state's last event in an outbox; 0 if it has none there.</summary>

@@ -21,6 +21,9 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
 
     public List<StagedEvent> Staged { get; init; } = [];
 
+    /// <summary>Is told how many events a write drops because their change was refused.</summary>
+    public Action<int>? Dropped { get; init; }
+
     /// <param name="stateName">Null for the next state that is written.</param>
     /// <param name="isOfState">See <see cref="StagedEvent.IsOfState"/>.</param>
     public void Add(string provider, EventRow row, string? stateName = null, Func<object?, bool>? isOfState = null)
@@ -36,8 +39,7 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
     /// <summary>Drops the newest event that has this stream and content; false if there is none.</summary>
     public bool Remove(string provider, EventRow row)
     {
-        int found = Staged.FindLastIndex(staged => staged.Provider == provider && staged.Decode() is var other
-            && other.Stream.Hash == row.Stream.Hash && other.Events[0].AsSpan().SequenceEqual(row.Events[0]));
+        int found = Staged.FindLastIndex(staged => staged.Repeats(provider, row));
         if (found >= 0) Staged.RemoveAt(found);
         return found >= 0;
     }
@@ -71,9 +73,10 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
             if (events.TrueForAll(staged => staged.FailedValue is null) || faults.Has(FaultPoint.EventOutlivesItsChange))
                 return true;
             byte[] hash = _hash();
-            // A call that stages its events again is no repeat of the refused write, even with the same value.
-            bool hasNew = events.Exists(staged => staged.FailedValue is null);
-            HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused && (hasNew || Differs(staged)))];
+            // A call that tries again may have staged the same events again.
+            HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused
+                && (Differs(staged) || events.Exists(other => other.FailedValue is null && other.Repeats(staged.Provider, staged.Decode()))))];
+            if (undone.Count(Differs) is > 0 and var count) outbox.Dropped?.Invoke(count);
             events.RemoveAll(undone.Contains);
             outbox.Staged.RemoveAll(undone.Contains);
             return !events.Exists(Differs);

@@ -11,8 +11,9 @@ namespace Orleans.Raft.Streaming;
 internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers)
     : IOutboxes, IConfigureGrainContextProvider, IConfigureGrainContext
 {
-    private readonly ILogger _logger = loggers.CreateLogger("Orleans.Raft.Streaming");
     private readonly ProviderRuntime _runtime = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+
+    public ILogger Logger { get; } = loggers.CreateLogger("Orleans.Raft.Streaming");
 
     public IOutbox Current => ActivationOutbox.Of(Contexts.GrainContext);
 
@@ -34,7 +35,7 @@ internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers
     /// <summary>Warns if events are left when an activation has ended.</summary>
     public void AfterDeactivation(IGrainContext grain, Func<int> countStaged) => grain.Deactivated.ContinueWith(_ =>
     {
-        if (countStaged() is > 0 and var count) StreamLog.LeftStaged(_logger, grain.GrainId, count);
+        if (countStaged() is > 0 and var count) StreamLog.LeftStaged(Logger, grain.GrainId, count);
     }, _runtime.Scheduler).Ignore();
 
     public bool TryGetConfigurator(

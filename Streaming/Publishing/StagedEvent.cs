@@ -40,6 +40,10 @@ internal sealed class StagedEvent(string provider, byte[] row)
 
     public EventRow Decode() => EventRow.Decode(key: default, Row);
 
+    /// <summary>Whether this event has the same stream and content as another.</summary>
+    public bool Repeats(string otherProvider, EventRow other) => Provider == otherProvider && Decode() is var own
+        && own.Stream == other.Stream && own.Events[0].AsSpan().SequenceEqual(other.Events[0]);
+
     public bool BelongsTo(HeldState state) => Holder is null
         ? (StateName is null || StateName == state.Name) && IsOfState?.Invoke(state.Value) != false
         : Holder == state.Holder;

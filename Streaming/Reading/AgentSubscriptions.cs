@@ -11,11 +11,12 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
     : ISubscriptions
 {
     private readonly Announcements _silos = services.GetRequiredKeyedService<Announcements>(provider);
+    private readonly AbsentSubscribers _absent = services.GetRequiredService<AbsentSubscribers>();
     private readonly StreamPubSubType _type = services.GetOptionsByName<StreamPubSubOptions>(provider).PubSubType;
     private readonly IStreamPubSub _explicit = PubSubOf(services, StreamPubSubType.ExplicitGrainBasedOnly);
     private readonly IStreamPubSub _implicit = PubSubOf(services, StreamPubSubType.ImplicitOnly);
 
-    public object? Era => _type == StreamPubSubType.ImplicitOnly ? this : _silos.Era;
+    public object? Era => _absent.Look() is var cluster && _type == StreamPubSubType.ImplicitOnly ? cluster : _silos.Era;
 
     /// <summary>Orleans' own pub-sub for the provider.</summary>
     public IStreamPubSub PubSub => PubSubOf(services, _type);
@@ -28,6 +29,7 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
             : new(await (Task<PubSubSubscriptionState[]>)StreamTies.GetConsumers.Call(
                 StreamTies.GetPubSubGrain.Call(_explicit, id)!, id, token)!, []);
         if (_type == StreamPubSubType.ExplicitGrainBasedOnly) return found;
+        _absent.RequireNone(stream.GetNamespace());
         try
         {
             // This call registers nothing. It only maps the stream's id to the keys of grains.

@@ -129,6 +129,14 @@ public sealed class DeadLetterTests(SharedCluster cluster)
         Assert.All(await LettersOfAsync(odd), letter => Assert.Contains("does not fit the key", letter.Reason));
     }
 
+    [Fact]
+    public async Task Each_event_of_a_subscriber_that_refuses_even_empty_calls_becomes_a_dead_letter()
+    {
+        IAsyncStream<int> stream = cluster.NewStream<int>(space: "broken");
+        await stream.PublishAsync(0, 3);
+        await Wait.UntilAsync(async () => (await LettersOfAsync(stream)).Count == 3);
+    }
+
     private static Recorder<int> Refusing(int refused) =>
         new() { Before = number => number == refused ? throw new FormatException() : Task.CompletedTask };
 

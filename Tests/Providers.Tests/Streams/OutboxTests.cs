@@ -52,6 +52,8 @@ public sealed class OutboxTests(SharedCluster cluster)
     [InlineData("taken 1 try undo count write", "")]
     [InlineData("taken 1 try free write", "1")]
     [InlineData("taken 1 try free 1 write", "1")]
+    [InlineData("taken 1 try free 2 write", "1 2")]
+    [InlineData("count write clearing count 1 write", "")]
     [InlineData("count 1 taken try undo keep write", "1")]
     [InlineData("count 1 ; taken 2 try undo keep unstage-2 write", "1")]
     [InlineData("taken 1 queue 2 try undo 3 write", "3")]

@@ -96,18 +96,19 @@ public sealed class ClaimingGrain([PersistentState("claim", SharedCluster.SmallS
 
     private Task CallAsync(string step) => step switch
     {
-        "write" => claim.WriteStateAsync(),
+        "write" => Task.WhenAll(_queued, claim.WriteStateAsync()),
         "read" => claim.ReadStateAsync(),
         "clear" => claim.ClearStateAsync(),
-        "queue" => QueueAsync(),
+        "queue" => QueueAsync(FailAsync),
+        "clearing" => QueueAsync(claim.ClearStateAsync),
         "try" => FailAsync(),
         _ => GrainFactory.GetGrain<IClaimingGrain>(RivalOf(this.GetPrimaryKey())).Run("clear"),
     };
 
     /// <summary>Begins a write, so that the next one queues behind it.</summary>
-    private async Task QueueAsync()
+    private async Task QueueAsync(Func<Task> write)
     {
-        _queued = FailAsync();
+        _queued = write();
         await Task.Yield();
     }
 

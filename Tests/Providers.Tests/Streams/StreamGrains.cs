@@ -54,3 +54,9 @@ public sealed class ExplicitGrain : Grain, IExplicitGrain
 
     public Task Subscribe() => Stream.SubscribeAsync(Recorders.Of(Stream));
 }
+
+[ImplicitStreamSubscription("broken")]
+public sealed class BrokenGrain : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
+{
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => throw new FormatException();
+}
