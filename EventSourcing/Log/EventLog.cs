@@ -18,6 +18,12 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
     private (Guid Writer, long Number) _write = ((runtime ?? ProviderRuntime.System).NewId(), 0);
     private RecordVersion _version;
 
+    // Whether the last transaction of the present append has been sent.
+    private bool _mayBeStored;
+
+    /// <summary>Whether nothing shows any more if an unanswered append was stored. All appends then fail.</summary>
+    public bool IsInDoubt { get; private set; }
+
     public LogHead Head { get; private set; } = LogHead.Empty;
 
     /// <summary>The largest event. It is known after the first <see cref="RefreshAsync"/>.</summary>
@@ -32,13 +38,15 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
     }
 
     /// <summary>Begins a new append. Until the next call of this, <see cref="AppendAsync"/> only repeats it.</summary>
-    public void BeginWrite() => _write.Number++;
+    public void BeginWrite() => (_write.Number, _mayBeStored) = (_write.Number + 1, false);
 
     /// <summary>Appends all events or none; false if another writer came first. <see cref="Head"/> is then up to date.
     /// </summary>
     /// <remarks>After an exception, call this again with the same events. They are never appended twice.</remarks>
     public async Task<bool> AppendAsync(IReadOnlyList<byte[]> events)
     {
+        RequireNoDoubt();
+        bool isRepeat = _mayBeStored;
         for (int done = 0; done < events.Count;)
         {
             // Many events take several transactions. Only the last one makes them count, and each fences other writers.
@@ -49,12 +57,26 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
             LogHead head = Head;
             var rows = new WritePlan();
             for (int i = first; i < done; i++) rows.Put(EventKey(head.Generation, head.Count + i), events[i], Reason.Log);
+            _mayBeStored |= done == events.Count;
             if (await WriteHeadAsync(done < events.Count ? head : head.With(_write) with { Count = head.Count + done }, rows))
                 continue;
             await RefreshAsync();
-            return Head.Writes.Contains(_write) && !_records.Runtime.Faults.Has(FaultPoint.AppendForgetsLostAnswer);
+            if (Head.Writes.Contains(_write)) return !_records.Runtime.Faults.Has(FaultPoint.AppendForgetsLostAnswer);
+            // The stored events cannot tell either, because another writer may have appended equal ones.
+            IsInDoubt = isRepeat && !Head.NamesAllWritersSince(head);
+            RequireNoDoubt();
+            return false;
         }
         return true;
+    }
+
+    /// <exception cref="OutcomeUnknownException"><see cref="IsInDoubt"/> is set.</exception>
+    public void RequireNoDoubt()
+    {
+        if (!IsInDoubt) return;
+        throw new OutcomeUnknownException($"An append to '{prefix}' got no answer, and many newer activations have written "
+            + "since. Its events may be stored, so this activation writes nothing more. Call the grain again to see "
+            + "its state.");
     }
 
     /// <summary>Reads the events from one index up to before another.</summary>

@@ -21,6 +21,10 @@ internal sealed record LogHead(int Generation, int Count, (Guid Writer, long Num
     public LogHead With((Guid Writer, long Number) write) =>
         this with { Writes = [write, .. Writes.Where(other => other.Writer != write.Writer).Take(MostWriters - 1)] };
 
+    /// <summary>Whether this head still names every writer that has appended since an earlier head.</summary>
+    public bool NamesAllWritersSince(LogHead earlier) => Writes.Length < MostWriters
+        || Writes.Intersect(earlier.Writes).Any();
+
     public byte[] Encode() => RowFormat.Write(writer =>
     {
         writer.Write(Generation);

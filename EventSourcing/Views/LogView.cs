@@ -71,6 +71,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
 
     protected override async Task<int> WriteAsync()
     {
+        log.RequireNoDoubt();
         // A clear that failed may have moved the head.
         if ((log.Head.Generation, log.Head.Count) != (_generation, _count))
         {
@@ -231,6 +232,12 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
                 bool result = await attempt();
                 LastPrimaryIssue.Resolve(Host, Services);
                 return result;
+            }
+            catch (OutcomeUnknownException failure) when (log.IsInDoubt)
+            {
+                (Host as IGrainBase)?.GrainContext.Deactivate(
+                    new DeactivationReason(DeactivationReasonCode.ApplicationError, failure.Message));
+                throw;
             }
             catch (Exception failure) when (Host is not IGrainBase { GrainContext.Deactivated.IsCompleted: true })
             {

@@ -72,6 +72,30 @@ public sealed class EventStoreTests(SharedCluster cluster)
             await log.ReadAsync(0, 0, log.Head.Count).Select(bytes => bytes.Length).ToListAsync());
     }
 
+    [Theory]
+    [InlineData(7)]
+    [InlineData(8)]
+    public async Task An_unanswered_append_is_not_repeated_however_many_activations_write_after_it(int rivals)
+    {
+        var store = new InterceptedStore(cluster.Store) { LostAnswer = 2, Before = InterceptedStore.DownFrom(3) };
+        var log = new EventLog(store, _prefix);
+        await log.RefreshAsync();
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => log.AppendAsync([[1]]));
+        var rival = new EventLog(cluster.Store, _prefix);
+        for (int i = 0; i < rivals; i++, rival = new EventLog(cluster.Store, _prefix))
+        {
+            await rival.RefreshAsync();
+            Assert.True(await rival.AppendAsync([[1]]));
+        }
+
+        store.Before = _ => Task.CompletedTask;
+        if (rivals < 8) Assert.True(await log.AppendAsync([[1]]));
+        for (int i = 0; i < 2 && rivals == 8; i++, log.BeginWrite())
+            await Assert.ThrowsAsync<OutcomeUnknownException>(() => log.AppendAsync([[1]]));
+        await rival.RefreshAsync();
+        Assert.Equal((1 + rivals, rivals == 8), (rival.Head.Count, log.IsInDoubt));
+    }
+
     [Fact]
     public async Task An_append_is_one_transaction_of_two_rows_however_long_the_log_is()
     {
