@@ -71,6 +71,8 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     /// <summary>With an application's own settings, only reading shows whether a state can be read.</summary>
     private byte[] WriteAndCheck(object? state, Type declared)
     {
+        Codecs.Log.LeavesToJsonNet(
+            state?.GetType() ?? declared, "the silo has JSON settings or a contract resolver of its own");
         byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
         MemberRenamer.NoteClasses(Codecs, json, declared);
         try

@@ -110,6 +110,42 @@ public sealed class ExactValueTests(SharedCluster cluster)
         }
     }
 
+    [Theory]
+    [InlineData("5")]
+    [InlineData("5.0")]
+    [InlineData("-79228162514264337593543950335")]
+    public void A_whole_decimal_keeps_its_scale_also_in_the_last_release(string text)
+    {
+        var number = decimal.Parse(text, System.Globalization.CultureInfo.InvariantCulture);
+        string json = _silo.Write(new Box<decimal> { Value = number }), list = _silo.Write(new List<decimal?> { number });
+        decimal[] copies = [_silo.Read<Box<decimal>>(json).Value, _silo.ReadOld<Box<decimal>>(json).Value,
+            _silo.Read<List<decimal?>>(list)[0]!.Value, _silo.ReadOld<List<decimal?>>(list)[0]!.Value];
+        Assert.All(copies, copy => Assert.Equal((number, number.Scale), (copy, copy.Scale)));
+    }
+
+    [Fact]
+    public void A_class_that_Json_NET_writes_is_named_once_with_the_reason()
+    {
+        var own = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = new OwnResolver());
+        for (int i = 0; i < 2; i++)
+        {
+            own.Write(new Till());
+            _silo.Write(new Demanding());
+        }
+        Assert.Matches("Till is written by Json.NET, because .*resolver.*0.00m", Assert.Single(own.Warnings));
+        Assert.Matches("Demanding is written by Json.NET, because .*Required", Assert.Single(_silo.Warnings));
+    }
+
+    private sealed class OwnResolver : Newtonsoft.Json.Serialization.DefaultContractResolver;
+
+    [GenerateSerializer]
+    public sealed class Demanding
+    {
+        [Id(0)]
+        [JsonProperty(Required = Required.Always)]
+        public string Name { get; set; } = "a";
+    }
+
     public sealed class Unlisted;
 
     public record struct Unserialized(double Number);

@@ -84,6 +84,8 @@ public sealed class RoundTripTests(SharedCluster cluster)
             return Record.Exception(() => result = work()) is { } failure ? $"fails: {failure.Message}" : result!;
         }
 
+        private static string Whole(string json) => json.Replace(".0,", ",").Replace(".0}", "}").Replace(".0]", "]");
+
         private static bool Fails(string result) => result.StartsWith("fails: ", StringComparison.Ordinal);
 
         private string? FindFault<T>(T state, string expected)
@@ -96,7 +98,10 @@ public sealed class RoundTripTests(SharedCluster cluster)
             else Repaired++;
             // Where only a trial read shows a loss, a string or address that is no longer shared counts as one.
             bool mayAdd = expected.Contains("[,]");
-            if (before == expected && !(mayAdd ? ours.StartsWith(old[..^1], StringComparison.Ordinal) : ours == old))
+            // Json.NET adds ".0" to a whole decimal.
+            (string written, string usual) = expected.Contains("Decimal") ? (Whole(ours), Whole(old)) : (ours, old);
+            if (before == expected
+                && !(mayAdd ? written.StartsWith(usual[..^1], StringComparison.Ordinal) : written == usual))
                 return $"has other bytes:\n    {ours}\n    {old}";
             if (Fails(before)) return null;
             if (ReadOld(ours) != before) return $"0.3.0 reads {ReadOld(ours)}\n    and not {before}";

@@ -24,6 +24,8 @@ internal sealed class LeafCodec<T>(
         if (declared != this && !OpaqueCodec.IsPlain(value) && !writer.IsComputed)
             writer.Keep(ExactKind.Value, Codecs.Binary.TryWrite(value, out _), $"a {Type} gets another type");
         write(writer.Output, (T)value);
+        // In an object member, version 0.3.0 would take a whole decimal for an integer.
+        if (declared != this && value is decimal { Scale: 0 }) writer.Output.Add(".0"u8);
     }
 
     public bool TryRead(ref Utf8JsonReader json, out T value)

@@ -32,7 +32,8 @@ internal static class LeafCodecs
             TypeCode.UInt64 => Integer<ulong>(codecs, (ref json, out value) => json.TryGetUInt64(out value)),
             TypeCode.Single => Real<float>(codecs, (ref json, out value) => json.TryGetSingle(out value)),
             TypeCode.Double => Real<double>(codecs, (ref json, out value) => json.TryGetDouble(out value)),
-            TypeCode.Decimal => Real<decimal>(codecs, (ref json, out value) => json.TryGetDecimal(out value)),
+            // Json.NET adds ".0" to a whole decimal, which changes its scale. It reads both forms.
+            TypeCode.Decimal => Integer<decimal>(codecs, (ref json, out value) => json.TryGetDecimal(out value)),
             _ => OfText(type, codecs),
         };
 

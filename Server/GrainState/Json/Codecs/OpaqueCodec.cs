@@ -67,6 +67,8 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     public override void Write(StateWriter writer, object value, Codec declared)
     {
         int offset = writer.Output.Length;
+        if (!_mayBeBinary && !writer.IsComputed)
+            Codecs.Log.LeavesToJsonNet(Type, "it uses rarer features of Json.NET, such as Required or [JsonExtensionData]");
         if (contract is JsonLinqContract && declared.IsFreeForm) writer.WriteByJsonNet(value, declared.Type);
         else WriteChecked(writer, value, declared, _mayBeBinary);
         if (contract is JsonArrayContract && value is ICollection and not (ValueType or IList { IsReadOnly: true })
