@@ -38,7 +38,8 @@ public static class OrleansRaftHostingExtensions
 
     /// <summary>
     /// Makes the silo a node of the key-value store, with any kind of clustering, and registers <c>IKeyValueStore</c>
-    /// and health checks. The silo's start waits until the store serves.
+    /// and health checks. The silo's start waits until the store serves. While the store is first deployed to a running
+    /// cluster, a silo that has none of its providers starts without it.
     /// </summary>
     /// <param name="configure">Overrides the values from the configuration section <c>OrleansRaft</c>.</param>
     public static ISiloBuilder AddOrleansRaftStore(this ISiloBuilder builder,

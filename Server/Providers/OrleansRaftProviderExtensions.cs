@@ -72,6 +72,8 @@ public static class OrleansRaftProviderExtensions
         foreach (ServiceDescriptor starter in builder.Services.Skip(start)
             .Where(service => service.ServiceType == typeof(ILifecycleParticipant<ISiloLifecycle>)).ToArray())
             builder.Services.Remove(starter);
+        builder.Services.AddSingleton(
+            new OwnDirectory(builder.Services.Last(service => service.ServiceType == typeof(IGrainDirectory))));
         return builder;
 
         RaftGrainDirectory Create(IServiceProvider services) => new(new(services.GetStore),

@@ -72,7 +72,9 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
         if (Formation is null) await restore.BeginAsync(cancellationToken);
         if (Formation is not { IsRecovering: false } formation) return;
-        await UntilAsync(() => nodes.FormedStore is not null, cancellationToken);
+        var late = services.GetRequiredService<LateFormation>();
+        await UntilAsync(() => nodes.FormedStore is not null || late.TryDefer(), cancellationToken);
+        if (late.IsAwaited) return;
         await formation.RememberFormedAsync();
         await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);
         await nodes.Serving;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue.RocksDb;
@@ -22,10 +23,17 @@ internal static class StoreServices
         services.Complete<OrleansRaftOptions>(Complete);
         services.AddSingleton<StoreFormation>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
+        services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
+        services.AddSingleton<LateFormation>().AddSingleton<Job>(provider => provider.GetRequiredService<LateFormation>());
         services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
-            .Add(Check("ready", nodes => nodes.WhyNotReady))
+            .Add(new HealthCheckRegistration("orleans-raft-ready",
+                provider => new StoreHealthCheck(() => provider.GetRequiredService<LateFormation>().IsAwaited
+                    ? null
+                    : provider.GetRequiredService<SiloNodes>().WhyNotReady),
+                HealthStatus.Unhealthy, ["ready"]))
             .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded))
             .Add(BackupServices.Check())
             .Add(new HealthCheckRegistration("orleans-raft-jobs",

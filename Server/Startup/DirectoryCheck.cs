@@ -1,0 +1,97 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.GrainDirectory;
+using Orleans.Metadata;
+using Orleans.Raft.Grains;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The registration of a grain directory in the store.</summary>
+internal sealed record OwnDirectory(ServiceDescriptor Registration);
+
+/// <summary>Shows other silos, in the manifest, that this one has the store, and which default directory it uses.</summary>
+internal sealed class StoreManifest(IServiceCollection services) : IGrainPropertiesProvider
+{
+    public const string Own = "orleans-raft";
+
+    private const string Property = "orleans-raft-directory";
+    private const string Carrier = "Orleans.Raft.Grains.KvGrain";
+
+    /// <summary>Null for a silo that has no store, or is older than 0.4.0.</summary>
+    public static string? DirectoryOf(GrainManifest manifest) => PropertyOf(manifest, Property);
+
+    /// <summary>A silo that is older than 0.4.0 may have the store, unless it lacks the package.</summary>
+    public static bool LacksStore(GrainManifest manifest) => DirectoryOf(manifest) is null
+        && (PropertyOf(manifest, WellKnownGrainTypeProperties.FullTypeName) is null
+            || PropertyOf(manifest, KnowsVersionsAttribute.Property) is not (null or "1" or "2"));
+
+    public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+    {
+        if (grainClass.FullName != Carrier) return;
+        ServiceDescriptor? last = services.LastOrDefault(service => service.ServiceType == typeof(IGrainDirectory)
+            && GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY.Equals(service.ServiceKey));
+        properties[Property] = services.Any(service =>
+            service is { IsKeyedService: false, ImplementationInstance: OwnDirectory own } && own.Registration == last)
+            ? Own
+            : "other";
+    }
+
+    private static string? PropertyOf(GrainManifest manifest, string name) => manifest.Grains.Keys
+        .Where(type => GrainTypeCheck.ClassOf(manifest, type) == Carrier)
+        .Select(type => manifest.Grains[type].Properties.GetValueOrDefault(name)).FirstOrDefault();
+}
+
+/// <summary>
+/// Refuses to start a silo if it keeps the default grain directory in the store and an active silo does not, or the
+/// reverse. Neither would see the other's activations.
+/// </summary>
+internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<DirectoryCheck> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private static readonly TimeSpan ManifestTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        lifecycle.Subscribe("OrleansRaft.Directory", ServiceLifecycleStage.BecomeActive - 1, CheckAsync);
+        // Two silos that start together see each other only once they are active.
+        lifecycle.Subscribe("OrleansRaft.DirectoryAgain", ServiceLifecycleStage.Active, CheckAsync);
+    }
+
+    private async Task CheckAsync(CancellationToken token)
+    {
+        var manifests = services.GetRequiredService<IClusterManifestProvider>();
+        var silos = services.GetRequiredService<SiloAddresses>();
+        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        // The active silos are alike, so one manifest is enough.
+        for (TimeSpan waited = TimeSpan.Zero;
+            Others() is [_, ..] others && !others.Any(manifests.Current.Silos.ContainsKey); waited += CheckPeriod)
+        {
+            if (waited >= ManifestTimeout)
+            {
+                LogNotChecked(logger);
+                return;
+            }
+            await Task.Delay(CheckPeriod, token);
+        }
+        string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
+        foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
+            if (here is not null && StoreManifest.DirectoryOf(other) is { } there && there != here)
+                throw Refuse(silo, here);
+
+        SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint))];
+    }
+
+    private static OrleansConfigurationException Refuse(SiloAddress silo, string here) => new(here == StoreManifest.Own
+        ? $"This silo keeps the default grain directory in the store, but the silo at {silo.Endpoint} does not, so grains "
+            + "would be active twice. To keep the present directory, replace UseOrleansRaft() with the single "
+            + "providers, such as AddOrleansRaftGrainStorageAsDefault() and UseOrleansRaftReminders(). To change it, "
+            + " stop all silos first."
+        : $"The silo at {silo.Endpoint} keeps the default grain directory in the store, but this silo does not, so grains "
+            + "would be active twice. Add AddOrleansRaftGrainDirectoryAsDefault() here, or stop all silos to change "
+            + "the directory.");
+
+    [LoggerMessage(562, LogLevel.Warning, "No active silo has said which grain directory it uses. If that is another than "
+        + "this silo's, grains can be active twice.")]
+    private static partial void LogNotChecked(ILogger logger);
+}
