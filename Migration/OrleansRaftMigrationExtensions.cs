@@ -27,6 +27,24 @@ public static class OrleansRaftMigrationExtensions
     public static ISiloBuilder MoveOutOfOrleansRaft(this ISiloBuilder builder, string name = Default) =>
         AddMove(builder, name, MoveDirection.Out);
 
+    /// <summary>
+    /// Copies the states and reminders of <see cref="MoveIntoOrleansRaft"/> in the background, once the move has begun.
+    /// One silo copies at a time, and another resumes after it. <c>kv moves</c> shows the report, and finishes the move.
+    /// </summary>
+    /// <param name="source">Is called at most once on each silo.</param>
+    public static ISiloBuilder CopyIntoOrleansRaft(this ISiloBuilder builder,
+        Func<IServiceProvider, StateSource> source, CopyOptions? options = null, string name = Default)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (options is { IsDryRun: true })
+            throw new ArgumentException(
+                "The background copy cannot be a dry run. Call CopyInAsync for one.", nameof(options));
+        ProviderServices.RequireStore(builder)
+            .AddSingleton<Job>(services => new CopyJob(services, name, source, options ?? new()));
+        return builder;
+    }
+
     private static ISiloBuilder AddMove(ISiloBuilder builder, string name, MoveDirection direction)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);

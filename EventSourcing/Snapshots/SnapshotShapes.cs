@@ -1,9 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
-using Orleans.Metadata;
 using Orleans.Raft.Server;
 using Orleans.Serialization.TypeSystem;
 
@@ -28,17 +26,11 @@ internal sealed class SnapshotShapes
         (_types, _declared) = (types, $"{string.Join(',', versions)}:{Describe(state, _declaredClasses)}");
     }
 
-    /// <summary>Whether a type belongs to .NET, Orleans or the compiler, whose private members may change freely.</summary>
-    public static bool IsFramework(Type type) => type.IsArray || type.Namespace is "System"
-        || type.Namespace?.StartsWith("System.", StringComparison.Ordinal) == true
-        || type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
-        || type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
-
     /// <param name="classes">The types of the objects in a state.</param>
     public string[] ShapeOf(IEnumerable<Type> classes)
     {
         string[] others = [.. classes.Select(type => type.IsGenericType ? type.GetGenericTypeDefinition() : type)
-            .Where(type => !IsFramework(type)).Except(_declaredClasses).Select(type => type.FullName!)
+            .Where(type => !StateComparison.IsFramework(type)).Except(_declaredClasses).Select(type => type.FullName!)
             .Order(StringComparer.Ordinal)];
         return HashOf(others) is { } hash ? [hash, .. others] : [];
     }
@@ -55,7 +47,7 @@ internal sealed class SnapshotShapes
             return $"{Describe(type.GetGenericTypeDefinition(), known)}"
                 + $"<{string.Join(',', type.GenericTypeArguments.Select(argument => Describe(argument, known)))}>";
         }
-        if (IsFramework(type)) return $"{type}";
+        if (StateComparison.IsFramework(type)) return $"{type}";
         if (known.IndexOf(type) is >= 0 and var number) return $"#{number}";
         known.Add(type);
         // A computed property holds nothing, but an attribute on one may decide what is stored.

@@ -1,3 +1,5 @@
+using Orleans.Raft.Extensions;
+
 namespace Orleans.Raft.Migration;
 
 /// <summary>How <see cref="GrainStateMove"/> copies.</summary>
@@ -9,14 +11,20 @@ public sealed class CopyOptions
     /// <summary>How many states are copied at once: 1 to 10,000. Default 64.</summary>
     public int Parallelism { get; init; } = 64;
 
-    /// <summary>Gets a report after every few thousand states.</summary>
+    /// <summary>Gets a report after every few hundred or thousand states.</summary>
     public IProgress<CopyReport>? Progress { get; init; }
 
     /// <summary>
-    /// Names the grains that an unclear state belongs to. Return none to leave the state behind, or null to report it
-    /// as a problem. Several threads call this at once.
+    /// Names the grains that an unclear state belongs to. Return none to leave the state behind, or null to keep it
+    /// for the grains that read it later. Several threads call this at once.
     /// </summary>
     public Func<UnclearState, IEnumerable<GrainId>?>? Choose { get; init; }
+
+    /// <summary>
+    /// Whether a copy into the store can be complete although the source lists no state, or lacks some that grains have
+    /// read from the provider. Both usually mean that the source is not that provider's database. Default false.
+    /// </summary>
+    public bool TrustsSource { get; init; }
 
     internal List<(Type Grain, Type State, string Name)> MoreStates { get; } = [];
 
@@ -33,6 +41,12 @@ public sealed class CopyOptions
 /// <param name="Description">The state as the provider names it.</param>
 /// <param name="Candidates">The likely grains; empty if no grain class has such a state.</param>
 public sealed record UnclearState(string Description, IReadOnlyList<GrainId> Candidates);
+
+/// <summary>A row of the source that the store keeps under the source's key. A grain gets it when it first reads the state.
+/// </summary>
+/// <param name="Description">The state as the provider names it.</param>
+/// <param name="IsSpare">Whether a grain is known for the row, which is kept only because others could share it.</param>
+public sealed record KeptState(string Description, bool IsSpare);
 
 /// <summary>How far a copy has come. All counts except the first two come from the comparison after the copying.
 /// </summary>
@@ -56,6 +70,19 @@ public sealed record CopyReport
     /// <summary>The states that were unclear, or could not be read or written.</summary>
     public long Failed { get; init; }
 
+    /// <summary>The rows that do not show their grain, and are kept for the grains that read them later, or would
+    /// be.</summary>
+    public long Kept { get; init; }
+
+    /// <summary>The rows that <see cref="CopyOptions.Choose"/> has left behind.</summary>
+    public long LeftBehind { get; init; }
+
+    /// <summary>The rows of other services, and of other grain storages that use the same database.</summary>
+    public long Foreign { get; init; }
+
+    /// <summary>The rows that hold no state, because it was cleared or never written.</summary>
+    public long Empty { get; init; }
+
     /// <summary>The reminders that were copied, or would be.</summary>
     public long Reminders { get; init; }
 
@@ -68,5 +95,14 @@ public sealed record CopyReport
     /// <summary>The counts in one line, and then a line for each problem.</summary>
     public override string ToString() => string.Join('\n', Problems.Prepend(
         $"{Visited} visited, {Copied} copied; compared: {Equal} equal, {Newer} newer, {Different} different, "
-        + $"{Failed} failed; {Reminders} reminders; {(IsComplete ? "complete" : "not complete")}"));
+        + $"{Failed} failed{Some(Kept, "kept")}{Some(LeftBehind, "left behind")}{Some(Foreign, "foreign")}"
+        + $"{Some(Empty, "empty")}; {Reminders} reminders; {(IsComplete ? "complete" : "not complete")}"));
+
+    internal MoveAccount ToAccount(string phase, DateTimeOffset now) => new(phase, now,
+        [("visited", Visited), ("copied", Copied), ("equal", Equal), ("newer", Newer), ("kept", Kept),
+            ("leftBehind", LeftBehind), ("foreign", Foreign), ("empty", Empty), ("different", Different),
+            ("failed", Failed), ("reminders", Reminders)],
+        [.. Problems]);
+
+    private static string Some(long count, string what) => count == 0 ? "" : $", {count} {what}";
 }

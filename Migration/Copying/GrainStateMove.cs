@@ -12,6 +12,8 @@ namespace Orleans.Raft.Migration;
 /// </summary>
 public sealed class GrainStateMove
 {
+    private static readonly Version KeptRowsSince = new(0, 4, 0);
+
     private readonly IServiceProvider _services;
     private readonly string _name;
     private readonly MoveStages _stages;
@@ -39,16 +41,37 @@ public sealed class GrainStateMove
         if (!options.IsDryRun && await _stages.ReadAsync(cancellationToken) == MoveStage.Finished)
             throw new InvalidOperationException($"The move of '{_name}' has finished, so nothing more is copied.");
         CopyReport report = await CopyAsync(source, MoveDirection.In, options, cancellationToken);
-        if (report.IsComplete && !options.IsDryRun) await _stages.NoteComparedAsync(cancellationToken);
+        if (options.IsDryRun) return report;
+        await _stages.NoteComparedAsync(report.IsComplete, cancellationToken);
+        await _stages.Rows.WriteAccountAsync(report.ToAccount(report.IsComplete ? "complete" : "incomplete",
+            _services.GetRequiredService<ProviderRuntime>().Now), cancellationToken);
         return report;
     }
 
     /// <summary>Ends the move into the store. From now on, no silo asks the other provider for a state.</summary>
-    /// <exception cref="InvalidOperationException">No copy has been complete.</exception>
+    /// <exception cref="InvalidOperationException">The last copy has not been complete.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken = default)
     {
-        if (!await _stages.TryFinishAsync(cancellationToken))
+        if (!await _stages.Rows.TryFinishAsync(cancellationToken))
             throw new InvalidOperationException($"The move of '{_name}' needs a complete CopyInAsync first.");
+    }
+
+    /// <summary>Lists the rows that the store keeps under the source's keys.</summary>
+    public IAsyncEnumerable<KeptState> ListKeptAsync(CancellationToken cancellationToken = default) =>
+        _stages.Rows.Kept.ListAsync(cancellationToken)
+            .Select(kept => new KeptState(kept.Row.Description, kept.Row.IsSpare));
+
+    /// <summary>Deletes kept rows. A grain that has not read its row yet then begins empty.</summary>
+    /// <returns>How many rows were deleted.</returns>
+    /// <exception cref="InvalidOperationException">The move has not finished.</exception>
+    public async Task<long> DiscardKeptAsync(Func<KeptState, bool> discards, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(discards);
+        return await _stages.HaveArrivedAsync(cancellationToken)
+            ? await _stages.Rows.Kept.DiscardAsync(
+                row => discards(new KeptState(row.Description, row.IsSpare)), cancellationToken)
+            : throw new InvalidOperationException(
+                $"The move of '{_name}' has not finished. Finish it before you discard rows.");
     }
 
     /// <summary>
@@ -84,27 +107,55 @@ public sealed class GrainStateMove
         // The other provider has never been out of use, and the store has nothing of its own.
         if (direction == MoveDirection.Out && await _stages.IsPreparedAsync(token)) return new() { IsComplete = true };
 
-        var report = new CopyReport();
-        if (_services.GetKeyedService<IGrainStorage>(_name) is MovingGrainStorage storage)
-        {
-            KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
-            await RunAsync(other, skipsOwn: direction == MoveDirection.Out);
-            if (direction == MoveDirection.Out)
-            {
-                known = Array.FindAll(known, state => state.Declared.Provider == _name);
-                await RunAsync(new StoreSource(_services.GetStore(), _stages.States), skipsOwn: false);
-            }
-
-            async Task RunAsync(StateSource source, bool skipsOwn) => report =
-                await new CopyRun(_services.GetStore(), _stages, storage.Pairs, _name, options, report)
-                {
-                    SkipsOwn = skipsOwn,
-                }.RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
-                    $"{direction}/{source.GetType().Name}", token);
-        }
+        CopyReport report = _services.GetKeyedService<IGrainStorage>(_name) is MovingGrainStorage storage
+            ? await CopyStatesAsync(storage, other, options, token)
+            : new CopyReport();
         if (_name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
             && _services.GetService<IReminderTable>() is MovingReminderTable reminders)
             report = report with { Reminders = await reminders.CopyAsync(!options.IsDryRun, token) };
         return report with { IsComplete = report.Different + report.Failed == 0 };
     }
+
+    private async Task<CopyReport> CopyStatesAsync(
+        MovingGrainStorage storage, StateSource other, CopyOptions options, CancellationToken token)
+    {
+        var tally = new CopyTally();
+        var owners = new RowOwners(
+            _name, options, _stages.Direction == MoveDirection.In ? DeclaredState.FindGeneric(_services) : null);
+        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options, storage.Other,
+            await _services.GetRequiredService<SiloStates>().HasFormatsAsync(KeptRowsSince, token));
+        KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
+        if (_stages.Direction == MoveDirection.In)
+        {
+            tally.Expect(await ReadSample.ReadAsync(_stages.Store, _stages.Rows, token));
+            await RunAsync(other, skipsOwn: false);
+            if (!options.TrustsSource && DoubtAbout(other, tally) is { } doubt)
+                tally.Fail($"{doubt} Check that it is the provider's database, and the service id. If they are right, "
+                    + "set TrustsSource.");
+            return tally.Report;
+        }
+        await RunAsync(other, skipsOwn: true);
+        known = Array.FindAll(known, state => state.Declared.Provider == _name || state.IsSubscriptions);
+        await RunAsync(new StoreSource(_stages.Store, _stages.States), skipsOwn: false);
+        await foreach (KeptRow row in keeper.ListMissingInTargetAsync(token))
+        {
+            tally.Fail($"The state {row.Description}: the store keeps it for a grain that is not known, and the target "
+                + "lacks it. Let its grain read it, and then discard the kept row.");
+        }
+        return tally.Report;
+
+        Task RunAsync(StateSource source, bool skipsOwn) =>
+            new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally) { SkipsOwn = skipsOwn }.RunAsync(
+                after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
+                $"{_stages.Direction}/{source.GetType().Name}", token);
+    }
+
+    /// <returns>Why the source may lack states of the provider; null if nothing says so.</returns>
+    private static string? DoubtAbout(StateSource source, CopyTally tally) => tally.Unlisted.Count > 0
+        ? $"The source does not list at least {tally.Unlisted.Count} states that grains have read from the provider, "
+            + $"such as '{tally.Unlisted.First().Name}' of {tally.Unlisted.First().Grain}."
+        : tally.Report is { Equal: 0, Newer: 0, Different: 0, Failed: 0, Kept: 0, LeftBehind: 0 }
+            && source != StateSource.Empty
+            ? "The source lists no state of this grain storage."
+            : null;
 }

@@ -1,6 +1,8 @@
+using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Server;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;
 
@@ -8,11 +10,19 @@ namespace Orleans.Raft.Migration;
 /// </summary>
 internal abstract class KnownState
 {
+    private IServiceProviderIsKeyedService _registered = null!;
+
     public DeclaredState Declared { get; private set; } = null!;
 
     public GrainType GrainType => Declared.GrainType;
 
     public string Name => Declared.Name;
+
+    /// <summary>Whether this is the state in which Orleans keeps a stream's subscriptions.</summary>
+    public bool IsSubscriptions => Declared.GrainClass.FullName == "Orleans.Streams.PubSubRendezvousGrain";
+
+    /// <summary>A class as Orleans' JSON names it, without type arguments.</summary>
+    public static string NameOf(Type type) => $"{type}".Split('`')[0];
 
     /// <summary>Finds the states of all grain classes of this silo, whichever provider keeps them.</summary>
     /// <param name="more">These belong to <paramref name="provider"/>.</param>
@@ -26,10 +36,16 @@ internal abstract class KnownState
             .DistinctBy(declared => (declared.GrainClass, declared.Name, declared.Provider)).Select(declared =>
             {
                 var state = (KnownState)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(declared.StateClass))!;
-                state.Declared = declared;
+                (state.Declared, state._registered) =
+                    (declared, services.GetRequiredService<IServiceProviderIsKeyedService>());
                 return state;
             })];
     }
+
+    /// <summary>Subscriptions are in the grain storage that has their stream provider's name, if there is one.</summary>
+    public string ProviderOf(GrainId grain) => IsSubscriptions
+        && Encoding.UTF8.GetString(grain.Key.AsSpan()).Split('/')[0] is var streams
+        && _registered.IsKeyedService(typeof(IGrainStorage), streams) ? streams : Declared.Provider;
 
     public abstract Task<PairOutcome> CopyAsync(
         StatePairs pairs, GrainId grain, MoveDirection direction, bool writes, CancellationToken token);

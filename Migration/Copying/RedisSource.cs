@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Orleans.Raft.Server;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Migration;
@@ -26,12 +27,15 @@ internal sealed class RedisSource(IConnectionMultiplexer redis) : StateSource
     internal override async IAsyncEnumerable<StatePage> ListAsync(
         string serviceId, KnownState[] known, string? after, [EnumeratorCancellation] CancellationToken token)
     {
-        string prefix = $"{serviceId}/state/";
-        string pattern = string.Concat(prefix.Select(c => "\\*?[]".Contains(c) ? $"\\{c}" : $"{c}")) + "*";
-        int start = Encoding.UTF8.GetByteCount(prefix), database = redis.GetDatabase().Database;
+        byte[] prefix = Encoding.UTF8.GetBytes($"{serviceId}/state/");
+        IDatabase database = redis.GetDatabase();
+        // A replica may lag, and in a cluster it has only a part of the keys.
+        IServer[] servers = Array.FindAll(redis.GetServers(), server => !server.IsReplica);
+        if (servers is [])
+            throw new InvalidOperationException(
+                "The source has only replicas of Redis. Give it the address of the primary.");
         string[]? place = after?.Split(' ') is [_, _] parts ? parts : null;
-        foreach (IServer server in redis.GetServers().Where(server => !server.IsReplica)
-            .OrderBy(server => $"{server.EndPoint}", StringComparer.Ordinal))
+        foreach (IServer server in servers.OrderBy(server => $"{server.EndPoint}", StringComparer.Ordinal))
         {
             int order = string.CompareOrdinal($"{server.EndPoint}", place?[0]);
             if (order < 0) continue;
@@ -39,11 +43,17 @@ internal sealed class RedisSource(IConnectionMultiplexer redis) : StateSource
             do
             {
                 RedisResult page = await server
-                    .ExecuteAsync(database, "SCAN", [cursor, "MATCH", pattern, "COUNT", PageStates]).WaitAsync(token);
+                    .ExecuteAsync(database.Database, "SCAN", [cursor, "MATCH", "*/state/*", "COUNT", PageStates])
+                        .WaitAsync(token);
                 cursor = (string)page[0]!;
-                yield return new StatePage(
-                    Array.ConvertAll((byte[][])page[1]!, key => Describe(key.AsSpan(start), known)),
-                    $"{server.EndPoint} {cursor}");
+                var keys = (byte[][])page[1]!;
+                ListedState[] own = [.. keys.Where(key => key.AsSpan().StartsWith(prefix))
+                    .Select(key => Describe(key.AsSpan(prefix.Length), known) with
+                    {
+                        Row = new SourceRow(SourceKeys.OfRedis(key.AsSpan(prefix.Length)),
+                            async reading => (byte[]?)await database.HashGetAsync(key, "data").WaitAsync(reading)),
+                    })];
+                yield return new StatePage(own, $"{server.EndPoint} {cursor}") { Foreign = keys.Length - own.Length };
             }
             while (cursor != "0");
         }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Extensions;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Migration;
@@ -9,18 +10,22 @@ namespace Orleans.Raft.Migration;
 /// </summary>
 public abstract class StateSource
 {
-    private protected const int PageStates = 2000;
+    internal const int PageStates = 2000;
 
-    private protected StateSource()
+    internal StateSource()
     {
     }
 
     /// <summary>A provider that has never held states of this service.</summary>
     public static StateSource Empty { get; } = new GrainSource(AsyncEnumerable.Empty<GrainId>());
 
-    /// <summary>The table <c>OrleansStorage</c> of Orleans' ADO.NET storage, on PostgreSQL 13 or later.</summary>
-    public static StateSource PostgreSql(DbDataSource database) =>
-        new PostgreSqlSource(database ?? throw new ArgumentNullException(nameof(database)));
+    /// <summary>The table <c>OrleansStorage</c> of Orleans' ADO.NET storage. The driver must take <c>@name</c> for a
+    /// parameter.</summary>
+    public static StateSource AdoNet(DbDataSource database) =>
+        new AdoNetSource(database ?? throw new ArgumentNullException(nameof(database)));
+
+    /// <summary>The same as <see cref="AdoNet"/>.</summary>
+    public static StateSource PostgreSql(DbDataSource database) => AdoNet(database);
 
     /// <summary>The keys of Orleans' Redis storage, in their default form.</summary>
     public static StateSource Redis(IConnectionMultiplexer redis) =>
@@ -52,7 +57,18 @@ public abstract class StateSource
 }
 
 /// <param name="Place">Where a later listing can go on; null if it must begin again.</param>
-internal sealed record StatePage(ListedState[] States, string? Place);
+internal sealed record StatePage(ListedState[] States, string? Place)
+{
+    /// <summary>The page's further rows that belong to other services.</summary>
+    public int Foreign { get; init; }
+
+    /// <summary>The page's further rows that hold no state.</summary>
+    public int Empty { get; init; }
+}
+
+/// <summary>A row as the provider stores it.</summary>
+/// <param name="ReadAsync">Reads the serialized state; null or empty if the row holds none.</param>
+internal sealed record SourceRow(SourceKey Key, Func<CancellationToken, Task<byte[]?>> ReadAsync);
 
 /// <summary>One stored state.</summary>
 /// <param name="Candidates">The likely owners.</param>
@@ -60,9 +76,15 @@ internal sealed record StatePage(ListedState[] States, string? Place);
 internal sealed record ListedState(
     string Description, (KnownState State, GrainId Grain)[] Candidates, KnownState[] Fitting)
 {
-    /// <summary>Whether the grain's key may be another than that of the candidates.</summary>
+    /// <summary>Whether the grain may be another than the candidates.</summary>
     public bool IsKeyUnclear { get; init; }
 
-    /// <summary>Whether the source knows that the state has content, so that the provider must find it.</summary>
-    public bool HasContent { get; init; }
+    /// <summary>Null if the source names grains, and not rows.</summary>
+    public SourceRow? Row { get; init; }
+
+    /// <summary>Whether the provider would give the row to other grains too.</summary>
+    public bool MayBeShared { get; init; }
+
+    /// <summary>For a row without a grain type: the state's name, and its class or "".</summary>
+    public (string Name, string Class)? Untyped { get; init; }
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -34,14 +35,14 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
 
-    private IKeyValueStore Store => field ??= services.GetStore();
+    public IKeyValueStore Store => field ??= services.GetStore();
+
+    public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
 
     public async Task<MoveStage> ReadAsync(CancellationToken token)
     {
         if (_isFinished) return MoveStage.Finished;
-        MoveStage stage = await Store.GetAsync(Keys.Stage, default, token) is not { } row ? await CreateAsync(token)
-            : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
-            : throw RowFormat.Unreadable(Keys.Stage);
+        MoveStage stage = await Rows.ReadStageAsync(token) ?? await CreateAsync(token);
         if (direction == MoveDirection.In && !_hasLeftPrepared && stage > MoveStage.Prepared
             && await MirrorsAsync(token))
             throw Outdated();
@@ -74,16 +75,10 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         else await Store.PutAsync(Keys.Mirrors, Present, cancellationToken: token);
     }
 
-    public Task NoteComparedAsync(CancellationToken token) =>
-        Store.PutAsync(Keys.Of("compared"), Present, cancellationToken: token);
-
-    /// <returns>False if no comparison has found everything in the store.</returns>
-    public async Task<bool> TryFinishAsync(CancellationToken token)
-    {
-        if (await Store.GetAsync(Keys.Of("compared"), default, token) is null) return false;
-        await AdvanceAsync(MoveStage.Moving, MoveStage.Finished, token);
-        return true;
-    }
+    /// <summary>Notes whether the move may finish.</summary>
+    public Task NoteComparedAsync(bool isComplete, CancellationToken token) => isComplete
+        ? Store.PutAsync(Rows.ComparedKey, Present, cancellationToken: token)
+        : Store.DeleteAsync(Rows.ComparedKey, cancellationToken: token);
 
     /// <summary>Runs the steps after a write. Their failure must not say that nothing was changed.</summary>
     public static async Task<T> AfterWriteAsync<T>(Func<Task<T>> steps)

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Serialization;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;
@@ -15,7 +16,10 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
     // The states whose ETag is one of the other provider.
     private readonly ConditionalWeakTable<object, object?> _fromOther = [];
 
-    public StatePairs Pairs => field ??= new(States, _stages, other);
+    public StatePairs Pairs =>
+        field ??= new(States, _stages, other, new BinaryValues(services.GetRequiredService<Serializer>()));
+
+    public IGrainStorage Other => other;
 
     private StateStore States => services.GetRequiredKeyedService<StateStore>(name);
 
@@ -91,7 +95,7 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
     {
         if (!_stages.IsKnownFinished && !await Pairs.HasRowAsync(state, token)
             && await _stages.ReadAsync(token) == MoveStage.Moving)
-            await Pairs.ImportAsync<T>(state, writes: true, token);
+            await Pairs.ImportAsync<T>(state, writes: true, token, isForGrain: true);
     }
 
     /// <summary>Exchanges the other provider's ETag for the store's, unless somebody has written the state since.
@@ -100,7 +104,7 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
     {
         // Writing even an equal state refuses an import that has read an earlier one and is still on its way.
         (PairOutcome outcome, RecordVersion version, string? etag) = await Pairs.ImportAsync<T>(
-            state, writes: true, token, evenIfEqual: await _stages.ReadAsync(token) == MoveStage.Moving);
+            state, writes: true, token, isForGrain: true, evenIfEqual: await _stages.ReadAsync(token) == MoveStage.Moving);
         if (outcome == PairOutcome.Newer || (etag ?? "") != (grainState.ETag ?? ""))
             throw state.Conflict(etag ?? version.ETag, grainState.ETag);
         _fromOther.Remove(grainState);

@@ -1,4 +1,5 @@
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 
@@ -18,7 +19,7 @@ internal enum PairOutcome
 }
 
 /// <summary>Compares and copies single states between the store and the other provider.</summary>
-internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainStorage other)
+internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainStorage other, BinaryValues binary)
 {
     /// <summary>The stamp of an import, without its last 16 bits. Any later write gives the row another.</summary>
     private const long ImportMark = -0x496D706F7274;
@@ -31,10 +32,12 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
         await states.ReadAsync(state, token) is not null;
 
     /// <summary>Makes the store's state equal to the other provider's, unless it is newer.</summary>
-    /// <param name="writes">If false, only compares.</param>
+    /// <param name="writes">If false, only compares, and checks that the state could be copied.</param>
+    /// <param name="isForGrain">False if a source has listed the state.</param>
+    /// <exception cref="InvalidDataException">The grain would read another state from the store.</exception>
     /// <returns>Also the version of the store's row, and the other provider's ETag.</returns>
     public async Task<(PairOutcome Outcome, RecordVersion Version, string? OtherETag)> ImportAsync<T>(
-        StateRecord state, bool writes, CancellationToken token, bool evenIfEqual = false)
+        StateRecord state, bool writes, CancellationToken token, bool isForGrain = false, bool evenIfEqual = false)
     {
         while (true)
         {
@@ -43,16 +46,22 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             if (own is not null && RecordHead.StampOf(own.Head.Value.Span) >> 16 != ImportMark)
                 return (PairOutcome.Newer, version, null);
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
-            if (!evenIfEqual && AreEqual(state, own, theirs))
+            var proof = new StateProof<T>(state, theirs, () => ReadOtherAsync<T>(state, token), states.Options);
+            if (!evenIfEqual && (own?.Value is { } bytes
+                ? theirs.RecordExists && await ReadsBackAsync(proof, bytes, token)
+                : !theirs.RecordExists))
                 return (theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing, version, theirs.ETag);
+            StateChange import =
+                theirs.RecordExists ? await ProveAsync(state, theirs.State, proof, token) : states.Clear<T>();
             if (!writes) return (PairOutcome.Different, version, theirs.ETag);
 
-            StateChange import = theirs.RecordExists ? states.Write(state, theirs.State) : states.Clear<T>();
+            WritePlan also = stages.RequireMoving();
+            if (isForGrain) ReadSample.Note(also, stages.Rows, state, theirs.RecordExists);
             await states.Options.SaveNamesAsync(token);
             RecordWrite write = await states.ChangeAsync<T>(state, version, import with
             {
                 Stamp = (ImportMark << 16) | (states.Runtime.NextRandom() & 0xffff),
-                Also = stages.RequireMoving(),
+                Also = also,
                 IsImport = true,
             }, token);
             if (write.Applied) return (PairOutcome.Copied, write.Version, theirs.ETag);
@@ -71,8 +80,21 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
             StoredRecord? own = await states.ReadAsync(state, token);
             if (own is null && !hasAll) return PairOutcome.Missing;
+            if (own is null && await states.Kept.FindAsync(state, token) is not null)
+            {
+                if (!writes) return PairOutcome.Different;
+                await states.AdoptAsync<T>(state, token);
+                continue;
+            }
             if (AreEqual(state, own, theirs)) return theirs.RecordExists ? PairOutcome.Equal : PairOutcome.Missing;
-            if (!writes) return PairOutcome.Different;
+            if (!writes)
+            {
+                // The serialized states also differ in their computed properties.
+                var proof = new StateProof<T>(state, theirs, () => ReadOtherAsync<T>(state, token), states.Options);
+                return own?.Value is { } stored && theirs.RecordExists && await proof.FindLossAsync(stored, token) is null
+                    ? PairOutcome.Equal
+                    : PairOutcome.Different;
+            }
             try
             {
                 if (own?.Value is { } bytes)
@@ -92,6 +114,33 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
                 // Another export came between, so compare again.
             }
         }
+    }
+
+    private static async Task<bool> ReadsBackAsync<T>(
+        StateProof<T> proof, ReadOnlyMemory<byte> stored, CancellationToken token)
+    {
+        try
+        {
+            return await proof.FindLossAsync(stored, token) is null;
+        }
+        catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
+        {
+            // Version 0.3.0 has imported states that it could not read. Such an import is replaced.
+            return false;
+        }
+    }
+
+    /// <summary>Serializes a state so that its grain reads it back. Orleans' binary format keeps what the store's
+    /// loses.</summary>
+    private async Task<StateChange> ProveAsync<T>(StateRecord state, T? value, StateProof<T> proof, CancellationToken token)
+    {
+        StateChange change = states.Write(state, value);
+        if (await proof.FindLossAsync(change.Value!.Value, token) is not { } member) return change;
+        if (binary.TryWrite(value) is { } bytes && bytes.Length <= states.Options.MaxStateBytes
+            && states.Options.FormerSerializerOf?.Invoke(bytes) is OrleansGrainStorageSerializer
+            && await proof.FindLossAsync(bytes, token) is null) return change with { Value = bytes };
+        throw new InvalidDataException($"The state '{state.Name}' of {state.Grain} was not copied, because the store's "
+            + $"serializer would change its '{member}'. Give the store's storage a GrainStorageSerializer that keeps it.");
     }
 
     private async Task<GrainState<T>> ReadOtherAsync<T>(StateRecord state, CancellationToken token)

@@ -22,6 +22,12 @@ internal sealed record DeclaredState(
             .SelectMany(grain => Of(grain, types.GetGrainType(grain))).Distinct()];
     }
 
+    /// <summary>Finds the states of generic grain classes. Their classes may have type parameters.</summary>
+    public static (string Name, Type Class)[] FindGeneric(IServiceProvider services) =>
+        [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+            .Where(grain => grain.ContainsGenericParameters).SelectMany(StatesOf)
+                .Select(state => (state.Name, state.Class))];
+
     /// <summary>Finds the states of one grain type, which may have type arguments.</summary>
     public static IEnumerable<DeclaredState> FindOf(GrainType type, IServiceProvider services)
     {

@@ -45,7 +45,8 @@ internal sealed partial class DeadlineJob(SiloStates states, ILogger<DeadlineJob
         foreach (string prefix in await States.Classes.KindsOfAsync(rules.Class, token))
         {
             OrleansRaftGrainStorageOptions options = States.OptionsOf(StateKind.Parse(prefix))!;
-            Walk walk = await survey.VisitAsync(prefix, rules.ExpiryOf(options), !options.DeleteStateOnClear, token);
+            bool keepsRows = await States.KeepsRowsAsync(StateKind.Parse(prefix), token);
+            Walk walk = await survey.VisitAsync(prefix, rules.ExpiryOf(options), keepsRows, token);
             if (walk.Failure is { } failure) LogPassedOver(logger, walk.Left, prefix, failure.Message);
         }
         if (survey.Count > 0) LogRule(logger, rules.Class, survey.Count, survey.First, survey.Last);

@@ -24,9 +24,13 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     {
         var state = new StateRecord(grainId, stateName);
         OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
+        // Loading gives a missing transactional state a row.
+        if (owned is not null) await states.AdoptAsync<T>(state, cancellationToken);
         StoredRecord? record = owned is not null
             ? await owned.Owner.LoadAsync(cancellationToken)
             : await states.ReadAsync(state, cancellationToken);
+        if (record is null && owned is null && await states.AdoptAsync<T>(state, cancellationToken))
+            record = await states.ReadAsync(state, cancellationToken);
         T value = record?.Value is { } bytes
             ? await state.DeserializeAsync<T>(bytes, states.Options, cancellationToken) ?? Create<T>()
             : Create<T>();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -17,6 +18,7 @@ internal sealed class SiloStates(
 
     private readonly string _service = ProviderKeys.Part(services.GetCluster().ServiceId);
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
+    private readonly ConcurrentDictionary<string, KeptStates> _kept = [];
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
         new StateRows(services.GetStore(), _service, IsUpgradedAsync, services.GetRequiredService<RecordStore>())
@@ -36,6 +38,8 @@ internal sealed class SiloStates(
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
     public UnfinishedMoves Moves => field ??= new(this);
+
+    private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 
     private string[] Storages =>
         field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
@@ -70,6 +74,22 @@ internal sealed class SiloStates(
         services.GetKeyedService<GrainStorageName>(kind.Provider) is { } storage
             ? services.GetKeyedService<IGrainStorage>(storage.Name) as IMovingStorage
             : null;
+
+    /// <summary>The rows that a move has kept for the kind's storage.</summary>
+    public KeptStates KeptOf(StateKind kind) => _kept.GetOrAdd(kind.Provider,
+        _ => new KeptStates(new KeptRows(Rows.Store, Rows.Records, kind.Move), Runtime, MoveOf(kind) is not null));
+
+    /// <summary>Whether a state that expires, or is cleared, must leave an empty row.</summary>
+    public async ValueTask<bool> KeepsRowsAsync(StateKind kind, CancellationToken token) =>
+        !OptionsOf(kind)!.DeleteStateOnClear || await KeptOf(kind).HasAnyAsync(token);
+
+    /// <summary>Whether no silo that is older than the given release can run any more.</summary>
+    public async Task<bool> HasFormatsAsync(Version release, CancellationToken token) =>
+        Client is not { } client || Version.Parse(await client.GetFormatsAsync(token)) >= release;
+
+    /// <inheritdoc cref="KeptRows.UseFormatsAsync"/>
+    public Task UseNewestFormatsAsync(string what, CancellationToken token) =>
+        Client is { } client ? KeptRows.UseFormatsAsync(client, what, token) : Task.CompletedTask;
 
     /// <summary>Gives the other provider of a move out a change that no grain has made.</summary>
     /// <returns>False if a move needs that, and this silo cannot do it.</returns>
@@ -127,8 +147,7 @@ internal sealed class SiloStates(
     {
         try
         {
-            return (services.GetService<SiloStore>()?.Client ?? Rows.Store) is not KvClient client
-                || Version.Parse(await client.GetFormatsAsync()) >= NewLayoutSince;
+            return await HasFormatsAsync(NewLayoutSince, CancellationToken.None);
         }
         catch (UnavailableException)
         {

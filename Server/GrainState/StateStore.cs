@@ -11,8 +11,27 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 
     public ProviderRuntime Runtime => states.Runtime;
 
+    public KeptStates Kept => field ??= states.KeptOf(states.KindOf(provider, default, ""));
+
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
         ReadAsync(states.AddressOf(provider, state), token);
+
+    /// <summary>Gives a state that has no row the one that a move has kept for it, byte for byte.</summary>
+    /// <returns>False if none is kept. Otherwise read the state again.</returns>
+    public async ValueTask<bool> AdoptAsync<T>(StateRecord state, CancellationToken token)
+    {
+        if (await Kept.FindAsync(state, token) is not { } kept) return false;
+        if (await ReadAsync(state, token) is not null) return true;
+        T? value = await state.DeserializeAsync<T>(kept.Row.Payload, options, token);
+        // A refusal means that the state has got a row meanwhile, or that the kept one was discarded.
+        await ChangeAsync<T>(state, default, ChangeOf(kept.Row.Payload, value) with
+        {
+            KeepsRow = true,
+            IsImport = true,
+            Also = new WritePlan().RequireVersion(kept.Key, kept.Version.Number, Reason.Move),
+        }, token);
+        return true;
+    }
 
     /// <summary>Serializes a state and finds its values, before the grain can change it again.</summary>
     public StateChange Write<T>(StateRecord state, T? value) => ChangeOf(state.Serialize(value, options), value);
@@ -24,9 +43,9 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         StateRecord state, RecordVersion expected, StateChange change, CancellationToken token)
     {
         StateAddress address = states.AddressOf(provider, state);
-        return states.RulesOf<T>() is null && states.Indexes.IsPrepared(typeof(T), address.Kind)
+        return change.Value is not null && states.RulesOf<T>() is null && states.Indexes.IsPrepared(typeof(T), address.Kind)
             ? states.Rows.ChangeAsync(address, expected, change, token)
-            : PrepareAndChangeAsync(typeof(T), address, expected, change, token);
+            : PrepareAndChangeAsync(typeof(T), state, address, expected, change, token);
     }
 
     public IStateRow RowOf(StateRecord state) => new Row(this, states.Rows, states.AddressOf(provider, state));
@@ -40,9 +59,13 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         return await states.Rows.ReadAsync(address, token);
     }
 
-    private async Task<RecordWrite> PrepareAndChangeAsync(
-        Type stateClass, StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    private async Task<RecordWrite> PrepareAndChangeAsync(Type stateClass, StateRecord state, StateAddress address,
+        RecordVersion expected, StateChange change, CancellationToken token)
     {
+        // Without the empty row, the next read would take the kept row again.
+        if (!change.KeepsRow && (change.Value is null || change.Facts.MayExpire)
+            && await Kept.FindAsync(state, token) is not null)
+            change = change with { KeepsRow = true };
         if (change.Value is not null) await states.Indexes.PrepareWriteAsync(stateClass, address.Kind, token);
         try
         {

@@ -3,19 +3,6 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Which side has the current data. These numbers are stored, and a move only goes forward.</summary>
-internal enum MoveStage : byte
-{
-    /// <summary>Some silos may know only the other provider, so all use that one alone.</summary>
-    Prepared = 1,
-
-    /// <summary>Writes go to the store. What the store has never held is taken from the other provider.</summary>
-    Moving = 2,
-
-    /// <summary>The store has everything.</summary>
-    Finished = 3,
-}
-
 /// <summary>
 /// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
 /// empty, and their first writes would hide the old states for good.

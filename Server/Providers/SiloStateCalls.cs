@@ -42,7 +42,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         var change = new StateChange(value, value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None)
         {
             // The empty row keeps the state from coming back from another provider while it moves in.
-            KeepsRow = value is null || !options.DeleteStateOnClear,
+            KeepsRow = value is null || await states.KeepsRowsAsync(address.Kind, token),
             FactsOf = stored => rules.FactsOf(stored, options),
         };
         await states.Rows.Layout.RequireMovedAsync(token);

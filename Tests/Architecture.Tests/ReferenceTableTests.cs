@@ -34,6 +34,7 @@ public class ReferenceTableTests
         ["Journaling"] = ["Server", "Microsoft.Orleans.Journaling", "Microsoft.Orleans.DurableJobs"],
         ["EventSourcing"] = ["Server", "Microsoft.Orleans.EventSourcing"],
         ["Migration"] = ["Server", "StackExchange.Redis"],
+        ["Migration.Azure"] = ["Migration"],
         ["Aspire.Library"] = [],
         ["Client"] = ["Client.Library", "Shell", "Backups.S3", "CommandLine"],
         ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Seeds", "Extensions", "Microsoft.Orleans.Client",

@@ -44,13 +44,23 @@ public sealed class RowFuzzTests
             row => Server.ClassRow.Decode("c", Key, row).Encode()),
     };
 
-    public static TheoryData<string> Names => [.. Formats.Keys];
+    /// <summary>Like <see cref="Formats"/>, for the rows of moves.</summary>
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> MoveFormats = new()
+    {
+        ["kept"] = (new KeptRow("row", true, [1, 2]).Encode(), row => KeptRow.Decode(Key, row).Encode()),
+        ["account"] = (new MoveAccount("copying", Time, [("equal", 7)], ["why"]).Encode(),
+            row => MoveAccount.Decode(Key, row).Encode()),
+        ["sample"] = (Migration.ReadSample.Encode(new(GrainId.Create("type", "key"), "name")),
+            row => Migration.ReadSample.Encode(Migration.ReadSample.Decode(Key, row))),
+    };
+
+    public static TheoryData<string> Names => [.. Formats.Keys, .. MoveFormats.Keys];
 
     [Theory]
     [MemberData(nameof(Names))]
     public void A_damaged_row_is_read_or_refused_in_bounded_memory(string format)
     {
-        (byte[] valid, Func<byte[], byte[]> recode) = Formats[format];
+        (byte[] valid, Func<byte[], byte[]> recode) = (Formats.ContainsKey(format) ? Formats : MoveFormats)[format];
         Assert.Equal(valid, recode(valid));
         int inputs = int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 1000;
         for (int seed = 0; seed < inputs; seed++)

@@ -3,6 +3,7 @@ using System.Text;
 using Newtonsoft.Json;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Providers.Tests.Shapes;
+using Orleans.Raft.Server;
 using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.Providers.Tests;

@@ -73,8 +73,8 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         _other.AfterRead = async () =>
         {
             Assert.Equal("old", await TextAsync(_moving));
-            await _stages.NoteComparedAsync(default);
-            Assert.True(await _stages.TryFinishAsync(default));
+            await _stages.NoteComparedAsync(isComplete: true, default);
+            Assert.True(await _stages.Rows.TryFinishAsync(default));
             IGrainStorage alone = StorageOf(_name);
             await ChangeAsync(alone, await ReadAsync(alone), null);
         };
@@ -126,7 +126,8 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         Assert.True(report is { Visited: 1, Copied: 1, Equal: 2, Failed: 1 }, $"{report}");
         Assert.StartsWith("The state 2: ", report.Problems[0]);
 
-        Task<CopyReport> RunAsync(int breaksAt) => new CopyRun(_cluster.Store, _stages, _moving.Pairs, _name, new())
+        Task<CopyReport> RunAsync(int breaksAt) => new CopyRun(_stages, _moving.Pairs, new(_name, new(), []),
+            new(_stages, Plain, _other, hasFormats: true), new(), new())
             .RunAsync(after => Enumerable.Range(0, 3).Where(page => string.CompareOrdinal($"{page}", after) > 0)
                 .Select(page => page == breaksAt
                     ? throw new IOException()
@@ -135,7 +136,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     }
 
     [Fact]
-    public void Any_key_is_read_back_from_Redis_and_no_damaged_one_throws()
+    public void Any_key_is_read_back_from_its_source_and_no_damaged_one_throws()
     {
         KnownState[] known = KnownState.FindAll(_cluster.Silo, [], "Default");
         KnownState note = Array.Find(known, state => state.Declared.GrainClass == typeof(StringNote))!;
@@ -147,8 +148,26 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
             byte[] redis = [.. note.GrainType.AsSpan(), (byte)'/', .. id, .. "/a/string"u8];
             Assert.Equal((seed, grain), (seed, Assert.Single(RedisSource.Describe(redis, known).Candidates).Grain));
             RedisSource.Describe(redis.AsSpan(0, random.Next(redis.Length)), known);
-            PostgreSqlSource.Describe("", known, random.Next(2), random.Next(2), seed % 3 == 0 ? null : $"{seed}", id);
+            AdoNetSource.Describe("", known,
+                new("gnt?"[seed % 4], random.Next(2), random.Next(2),
+                    seed % 3 == 0 ? null : seed % 5 == 0 ? "" : $"{seed}"), id);
+            SourceKeys.AdoNetName(new string(random.GetItems<char>("`[],1a", random.Next(30))));
+            string blob = $"a/string-{grain}.json", row = SourceKeys.ForTable($"{grain}");
+            Assert.Equal($"{grain}", $"{Assert.Single(BlobSource.Describe(blob, known).Candidates).Grain}");
+            Assert.Single(TableSource.Describe(row, "a_string", known).Candidates);
+            BlobSource.Describe(blob.Remove(random.Next(blob.Length - 5), 1), known);
+            TableSource.Describe(row[..random.Next(row.Length)], "a_string", known);
         }
+    }
+
+    [Fact]
+    public async Task No_row_is_kept_while_silos_of_the_last_release_may_run()
+    {
+        var row = new ListedState("row", [], []) { Row = new(new("redis", "key"), _ => Task.FromResult<byte[]?>([1])) };
+        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => new RowKeeper(_stages, Plain, _other, hasFormats: false)
+                .KeepAsync(row, isSpare: false, writes: true, default));
+        Assert.Contains("kv upgrade finish", refusal.Message);
     }
 
     public object? GetService(Type serviceType) => _cluster.Silo.GetService(serviceType);

@@ -159,8 +159,8 @@ public sealed class MoveTests
         await ForgetAsync("removed");
         await Assert.ThrowsAsync<InvalidOperationException>(() => Move.FinishAsync());
         CopyReport first = await Move.CopyInAsync(other.Source);
-        Assert.Equal((notes.Length - unclearKeys, 2, unclearKeys, 3), Counts(first, first.Newer));
-        Assert.Equal((unclearKeys == 0, unclearKeys), (first.IsComplete, first.Problems.Count));
+        Assert.Equal((notes.Length, 2, unclearKeys, 3), Counts(first, first.Newer));
+        Assert.True(first.IsComplete, $"{first}");
         CopyReport second = await Move.CopyInAsync(other.Source, new() { Choose = Choose });
         Assert.Equal((unclearKeys, notes.Length, 0, 3), Counts(second, second.Equal));
         await Move.FinishAsync();
@@ -185,7 +185,7 @@ public sealed class MoveTests
         state.Candidates.Select(id => $"{id.Key}" == "7" ? GrainId.Create(id.Type, "007") : id);
 
     private static (long, long, long, long) Counts(CopyReport report, long chosen) =>
-        (report.Copied, chosen, report.Failed, report.Reminders);
+        (report.Copied, chosen, report.Failed + report.Kept, report.Reminders);
 
     private async Task<InProcessTestCluster> StartAsync(int silos)
     {

@@ -6,12 +6,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Newtonsoft.Json.Linq;
-using Orleans.Raft.Server;
+using Orleans.Metadata;
 
-namespace Orleans.Raft.EventSourcing;
+namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Compares a state with the copy that its snapshot gives, field by field. An application's <c>Equals</c> is not
+/// Compares a state with the copy that its stored form gives, field by field. An application's <c>Equals</c> is not
 /// asked, because it may ignore the very member that the serializer ignores.
 /// </summary>
 internal sealed class StateComparison
@@ -26,28 +26,46 @@ internal sealed class StateComparison
     /// <summary>The types of the objects that have been compared.</summary>
     public HashSet<Type> Classes { get; } = [];
 
+    /// <summary>Fields that do not count.</summary>
+    public HashSet<MemberInfo>? Ignored { get; init; }
+
+    /// <summary>Whether a time's kind and offset count too, which its <c>Equals</c> ignores.</summary>
+    public bool IsExact { get; init; }
+
+    /// <summary>Whether a type belongs to .NET, Orleans or the compiler, whose private members may change freely.</summary>
+    public static bool IsFramework(Type type) => type.IsArray || type.Namespace is "System"
+        || type.Namespace?.StartsWith("System.", StringComparison.Ordinal) == true
+        || type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
+        || type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
+
+    public static string? NameOf(MemberInfo? member) =>
+        member is FieldInfo field ? $"{field.DeclaringType}.{MemberIds.NameOf(field)}" : member?.ToString();
+
     /// <returns>The name of a member that the copy has not kept; null if it has kept all.</returns>
-    public string? FindLoss(object state, object? copy)
+    public string? FindLoss(object state, object? copy) => NameOf(FindLostMember(state, copy));
+
+    /// <returns>A field that the copy has not kept, or else the state's type; null if it has kept all.</returns>
+    public MemberInfo? FindLostMember(object state, object? copy)
     {
         Add(state, copy, state.GetType());
         while (_lost is null && _open.TryPop(out (object One, object Other, MemberInfo Place) next))
         {
             if (!Compare(next.One, next.Other, next.Place)) _lost = next.Place;
         }
-        return _lost is FieldInfo field ? $"{field.DeclaringType}.{MemberIds.NameOf(field)}" : _lost?.ToString();
+        return _lost;
     }
 
     private static Layout LayoutOf(object value) => s_layouts.GetOrAdd(value.GetType(), static type =>
     {
         Type[] levels = [.. MemberIds.Levels(type)];
         Type[] collections = Array.FindAll(
-            levels, level => SnapshotShapes.IsFramework(level) && level.IsAssignableTo(typeof(IEnumerable)));
-        bool hasOwnEquals = SnapshotShapes.IsFramework(type) && !type.IsGenericType
+            levels, level => IsFramework(level) && level.IsAssignableTo(typeof(IEnumerable)));
+        bool hasOwnEquals = IsFramework(type) && !type.IsGenericType
             && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType is { } owner
             && owner != typeof(object) && owner != typeof(ValueType) && !type.IsAssignableTo(typeof(Delegate));
         (FieldInfo Field, bool IsOwn)[] fields = [.. levels.Except(collections)
             .SelectMany(level => level.GetFields(StateContracts.Declared))
-            .Select(field => (field, !SnapshotShapes.IsFramework(field.DeclaringType!)))];
+            .Select(field => (field, !IsFramework(field.DeclaringType!)))];
         bool isMutable = Array.Exists(fields, one => one.IsOwn && !one.Field.IsInitOnly) || Array.Exists(collections,
             level => level == typeof(Array) || level.Namespace is "System.Collections.Generic" or "System.Collections");
         return new(IsPlain: hasOwnEquals || type.IsEnum || type.IsAssignableTo(typeof(GrainReference)),
@@ -87,10 +105,17 @@ internal sealed class StateComparison
 
     private void Add(object? one, object? other, MemberInfo place)
     {
-        if (ReferenceEquals(one, other)) return;
-        if (one is null || other is null || (LayoutOf(one).IsPlain && !one.Equals(other))) _lost ??= place;
+        if (ReferenceEquals(one, other) || Ignored?.Contains(place) == true) return;
+        if (one is null || other is null || (LayoutOf(one).IsPlain && !AreEqual(one, other))) _lost ??= place;
         else if (!LayoutOf(one).IsPlain && (one is ValueType || _seen.Add(new(one, other)))) _open.Push((one, other, place));
     }
+
+    private bool AreEqual(object one, object other) => one.Equals(other) && (!IsExact || one switch
+    {
+        DateTime time => time.Kind == ((DateTime)other).Kind,
+        DateTimeOffset time => time.EqualsExact((DateTimeOffset)other),
+        _ => true,
+    });
 
     /// <summary>Compares two objects, and leaves what they hold for later.</summary>
     private bool Compare(object one, object other, MemberInfo place)

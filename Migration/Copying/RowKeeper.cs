@@ -1,0 +1,83 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Server;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Migration;
+
+/// <summary>Keeps, during one copy, the source's rows that a grain may own which the copy does not know.</summary>
+/// <param name="hasFormats">Whether no silo of 0.3.0 can run any more. It would take such grains for empty.</param>
+internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions options, IGrainStorage other, bool hasFormats)
+{
+    private readonly KeptRows _rows = stages.Rows.Kept;
+    private readonly ConcurrentDictionary<string, bool> _schemes = [];
+    private readonly ConcurrentDictionary<string, bool> _inTarget = [];
+
+    // Orleans' providers have no common way to tell their serializer, but each holds it in a field.
+    private readonly IGrainStorageSerializer? _theirs = other.GetType()
+        .GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+        .Select(member => member.GetValue(other)).OfType<IGrainStorageSerializer>().FirstOrDefault();
+
+    /// <summary>Makes the kept row equal to the source's.</summary>
+    /// <param name="writes">If false, only compares.</param>
+    /// <exception cref="InvalidOperationException">No grain could get the row from the store.</exception>
+    public async Task<PairOutcome> KeepAsync(ListedState listed, bool isSpare, bool writes, CancellationToken token)
+    {
+        if (await listed.Row!.ReadAsync(token) is not [_, ..] payload) return PairOutcome.Missing;
+        RequireReadable(payload);
+        byte[] key = _rows.KeyOf(listed.Row.Key);
+        StoredKeptRow? kept = await _rows.ReadAsync(key, token);
+        if (kept is not null && kept.Row.Payload.AsSpan().SequenceEqual(payload)
+            && (!writes || kept.Row.IsSpare == isSpare))
+            return PairOutcome.Equal;
+        if (!writes) return PairOutcome.Different;
+        if (!_schemes.ContainsKey(listed.Row.Key.Scheme)) await _rows.NoteSchemeAsync(listed.Row.Key.Scheme, token);
+        _schemes[listed.Row.Key.Scheme] = true;
+        // After a refusal, the comparison shows whether another copy has written the same.
+        return await _rows.TryWriteAsync(
+            key, kept?.Version ?? default, new KeptRow(listed.Description, isSpare, payload), stages.RequireMoving(), token)
+            ? PairOutcome.Copied
+            : PairOutcome.Equal;
+    }
+
+    /// <summary>Removes what an earlier copy has kept of a row that is now left behind.</summary>
+    public async Task ForgetAsync(SourceRow row, CancellationToken token)
+    {
+        if (await _rows.ReadAsync(_rows.KeyOf(row.Key), token) is { } kept) await _rows.TryDeleteAsync(kept, token);
+    }
+
+    /// <summary>Notes that the target of a move out has a row.</summary>
+    /// <returns>Whether the store keeps that row too.</returns>
+    public async Task<bool> NoteInTargetAsync(SourceRow row, CancellationToken token)
+    {
+        if (await _rows.ReadAsync(_rows.KeyOf(row.Key), token) is not { } kept) return false;
+        if (!kept.Row.IsSpare) _inTarget[ProviderKeys.Describe(kept.Key)] = true;
+        return true;
+    }
+
+    /// <summary>The kept rows without a known grain that a move out would lose.</summary>
+    public IAsyncEnumerable<KeptRow> ListMissingInTargetAsync(CancellationToken token) => _rows.ListAsync(token)
+        .Where(kept => !kept.Row.IsSpare && !_inTarget.ContainsKey(ProviderKeys.Describe(kept.Key)))
+            .Select(kept => kept.Row);
+
+    /// <summary>The store tells these formats apart by itself.</summary>
+    private static bool IsUsual(IGrainStorageSerializer? serializer) =>
+        serializer is StateJson or JsonGrainStorageSerializer or OrleansGrainStorageSerializer;
+
+    private void RequireReadable(byte[] payload)
+    {
+        if (!hasFormats)
+        {
+            throw new InvalidOperationException("it must be kept under the source's key, which version 0.3.0 cannot read. "
+                + "Upgrade all silos, run 'kv upgrade finish', and copy again");
+        }
+        IGrainStorageSerializer ours = options.FormerSerializerOf?.Invoke(payload) ?? options.GrainStorageSerializer;
+        if (ours.GetType() == _theirs?.GetType() || (IsUsual(ours) && IsUsual(_theirs))) return;
+        throw new InvalidOperationException("it must be kept as the provider has serialized it "
+            + $"({_theirs?.GetType().Name ?? "with an unknown serializer"}), which the store's {ours.GetType().Name} "
+            + "may not read. Set GrainStorageSerializer or FormerSerializerOf in this storage's "
+            + " OrleansRaftGrainStorageOptions");
+    }
+}

@@ -1,0 +1,46 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Finds the row that a move has kept for a state of one grain storage. Thread-safe.</summary>
+/// <remarks>
+/// Invariant: while a row is kept for a state, the state's own row is never deleted, only emptied. So a state without
+/// a row has never been written or cleared.
+/// </remarks>
+/// <param name="isMoving">Whether this silo takes part in the move, which may still add rows.</param>
+internal sealed class KeptStates(KeptRows rows, ProviderRuntime runtime, bool isMoving)
+{
+    /// <summary>A storage that has no kept rows can still get some, by a restore.</summary>
+    private static readonly TimeSpan RecheckPeriod = TimeSpan.FromSeconds(1);
+
+    private volatile Known? _known;
+
+    public async ValueTask<bool> HasAnyAsync(CancellationToken token) => await SchemesAsync(token) is not [];
+
+    public async ValueTask<StoredKeptRow?> FindAsync(StateRecord state, CancellationToken token)
+    {
+        foreach (string scheme in await SchemesAsync(token))
+        {
+            foreach (SourceKey key in SourceKeys.Of(scheme, state))
+                if (await rows.ReadAsync(rows.KeyOf(key), token) is { } kept) return kept;
+        }
+        return null;
+    }
+
+    private async ValueTask<string[]> SchemesAsync(CancellationToken token)
+    {
+        if (isMoving) return await rows.ReadSchemesAsync(default, token);
+        Known? known = _known;
+        if (known is not null && (known.Schemes is not [] || (runtime.Now - known.At).Duration() < RecheckPeriod))
+            return known.Schemes;
+        // Other callers go on with the last answer meanwhile. A stale read wakes no idle group.
+        if (known is not null) Interlocked.CompareExchange(ref _known, known with { At = runtime.Now }, known);
+        string[] schemes = await rows.ReadSchemesAsync(known is null ? default : Consistency.Stale, token);
+        if (schemes is not []) _known = new Known(schemes, runtime.Now);
+        else Interlocked.CompareExchange(ref _known, new Known(schemes, runtime.Now), null);
+        return schemes;
+    }
+
+    private sealed record Known(string[] Schemes, DateTimeOffset At);
+}
