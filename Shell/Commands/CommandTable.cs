@@ -10,7 +10,7 @@ internal static class CommandTable
         new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(),
         new CompareAndSetCommand(), new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(),
         new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(), new TopCommand(),
-        new StreamsCommand(), new StateCommand(), new RemindersCommand(),
+        new StreamsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand(),
         new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new CheckCommand(), new RecoverCommand(),
         new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
         new NodesCommand(), new NodeCommand(), new BalanceCommand(), new UpgradeCommand(), new KillCommand(),

@@ -29,6 +29,7 @@ public sealed class JsonTests
     [InlineData("streams dead", """{"deadLetters":[]}""")]
     [InlineData("streams discard p all", """{"ok":true,"deleted":0}""")]
     [InlineData("reminders", """{"reminders":[],"total":0}""")]
+    [InlineData("moves", """{"moves":[]}""")]
     [InlineData("state indexes", """{"indexes":[]}""")]
     [InlineData("state get t k", """{"version":0,"found":false}""")]
     [InlineData("backups", """{"backup":null,"chains":[]}""")]

@@ -167,6 +167,23 @@ public sealed class ApplicationTests(Application application) : IClassFixture<Ap
     }
 
     [Fact]
+    public async Task A_move_shows_its_report_and_finishes_only_after_a_complete_copy()
+    {
+        var store = application.Web.Services.GetRequiredService<IKeyValueStore>();
+        var move = new MoveRows(store, new RecordStore(store), new MoveKeys("elsewhere", "Default"));
+        await store.PutAsync(move.Keys.Stage, new[] { (byte)MoveStage.Moving });
+        await move.WriteAccountAsync(new("incomplete", DateTimeOffset.UnixEpoch, [("failed", 1)], ["why"]), default);
+        Assert.Contains(""" "stage":"moving","copy":"incomplete","counts":[{"name":"failed","count":1}],"problems":["why"] """.Trim(),
+            (await Api.SendAsync("GET /raft/v1/moves")).Text);
+
+        const string Finish = "POST /raft/v1/actions/finish-move", Body = """{"storage":"Default","service":"elsewhere"}""";
+        Assert.Equal(409, (await Api.SendAsync(Finish, Body)).Status);
+        await store.PutAsync(move.ComparedKey, "1"u8.ToArray());
+        Assert.Equal(200, (await Api.SendAsync(Finish, Body)).Status);
+        Assert.Equal(MoveStage.Finished, await move.ReadStageAsync(default));
+    }
+
+    [Fact]
     public async Task A_backup_is_taken_on_request()
     {
         await Wait.UntilAsync(async () => await LastBackupAsync() != "");

@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
@@ -17,6 +18,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<NodeBody>("drain", "Moves all replicas off a node.", (body, cluster) => Drain(body, cluster, undo: false)),
         Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
+        Of<StorageBody>("finish-move", "Ends a move from another provider.", (body, _) => FinishMove(body)),
         .. backend.Faults is { } faults ? OfFaults(faults) : [],
     ];
 
@@ -150,6 +152,15 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             return new Outcome("requested", "A silo begins the backup within ten seconds.");
         });
 
+    private Plan FinishMove(StorageBody body) => Simple(
+        $"No silo reads a state of the storage '{body.Storage}' from its former provider any more. This cannot be undone.",
+        async token =>
+        {
+            var keys = new MoveKeys(ProviderKeys.PartOrSelf(body.Service), ProviderKeys.PartOrSelf(body.Storage));
+            if (!await new MoveRows(backend.Store, new RecordStore(backend.Store), keys).TryFinishAsync(token))
+                throw new Refusal(409, "Refused", "This storage has no move whose last copy is complete.");
+        });
+
     private Plan ByController(string text, AdministrationRequest request) => new(text, async (repeats, token) =>
     {
         try
@@ -171,6 +182,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     /// <param name="Status"><c>planned</c>, <c>requested</c>, <c>under-way</c> or <c>done</c>.</param>
     private sealed record Outcome(string Status, string Text);
+
+    private sealed record StorageBody(string Storage, string Service);
 
     /// <param name="Group">If given, the key must be one of its keys.</param>
     private sealed record SplitBody(string? Key = null, string? KeyBase64 = null, string? Group = null);

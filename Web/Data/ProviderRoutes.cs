@@ -17,6 +17,7 @@ internal sealed class ProviderRoutes(Backend backend)
             Parameter.Limit, Parameter.After),
         Route.Get("/v1/leaders", "Lists the elections that have a leader.", call => HeldAsync(call, "leaders"),
             Parameter.Limit, Parameter.After),
+        Route.Get("/v1/moves", "Lists the moves from other providers, each with its last copy's report.", MovesAsync),
     ];
 
     private static string PartOf(KeyValueEntry row, int position) =>
@@ -42,6 +43,20 @@ internal sealed class ProviderRoutes(Backend backend)
     private async Task<Paged<DeadLetter>> DeadLettersAsync(Call call) => new(await new StreamInspector(backend.Store)
         .GetDeadLettersAsync(call.Text("provider"), call.Token).Take(call.Limit).ToListAsync(call.Token));
 
+    private async Task<Paged<StorageMove>> MovesAsync(Call call)
+    {
+        List<StorageMove> moves = [];
+        await foreach (MoveRows move in MoveRows.ListAsync(backend.Store, new RecordStore(backend.Store), call.Token))
+        {
+            MoveAccount? account = await move.ReadAccountAsync(call.Token);
+            moves.Add(new StorageMove(StateRow.NameOf(move.Keys.Provider), StateRow.NameOf(move.Keys.Service),
+                await move.DescribeStageAsync(call.Token), account?.Phase ?? "none",
+                [.. (account?.Counts ?? []).Select(count => new MoveCount(count.Name, count.Count))], account?.Problems
+                    ?? []));
+        }
+        return new(moves);
+    }
+
     private Task<Paged<Held>> HeldAsync(Call call, string folder) =>
         call.PageAsync(ScanAsync(call, folder).Select(row =>
         (row.Key, row.Value.Length,
@@ -52,6 +67,11 @@ internal sealed class ProviderRoutes(Backend backend)
 
     private sealed record StreamQueue(string Service, string Provider, int Number, string Silo, double LagSeconds,
         long Behind, long Bytes, long DeadLetters, long Losses);
+
+    private sealed record StorageMove(
+        string Storage, string Service, string Stage, string Copy, MoveCount[] Counts, string[] Problems);
+
+    private sealed record MoveCount(string Name, long Count);
 
     private sealed record Held(string Instance, string Name, string Holder);
 }

@@ -1,12 +1,13 @@
 // What the store holds: the choice among its kinds, and the lists of the smaller providers.
 
+import { offerAction } from "./actions.js";
 import { get } from "./api.js";
 import { bytesOf, date, duration, number, size } from "./format.js";
 import { keys } from "./keys.js";
-import { address, card, code, pager, quiet, table, tabs } from "./parts.js";
+import { address, button, card, code, pager, quiet, table, tabs } from "./parts.js";
 import { indexes, states } from "./states.js";
 
-const PARTS = { states, indexes, reminders, streams, locks, keys };
+const PARTS = { states, indexes, reminders, streams, locks, moves, keys };
 
 /** @param {Cluster} _ @param {Place} place */
 export async function data(_, place) {
@@ -95,5 +96,37 @@ async function locks(place) {
       table("Elected leaders", elected.rows, cells, "No application has elected one."),
       elected.next && quiet("These are the first 1,000."),
     ),
+  ];
+}
+
+async function moves() {
+  /** @type {{rows: {storage: string, service: string, stage: string, copy: string,
+   *   counts: {name: string, count: number}[], problems: string[]}[]}} */
+  const { rows } = await get("moves");
+  /** @param {typeof rows[0]} move */
+  const finish = ({ storage, service }) => offerAction("finish-move", "Finish the move", () => ({ storage, service }));
+  const problems = rows.flatMap((move) => move.problems.map((text) => ({ storage: move.storage, text })));
+  return [
+    card(
+      "Moves from other providers",
+      table(
+        "Moves from other providers",
+        rows,
+        {
+          Storage: (move) => `${move.storage} (${move.service})`,
+          Stage: (move) => move.stage,
+          Copy: (move) => move.copy,
+          Rows: (move) => move.counts.map(({ name, count }) => `${number(count)} ${name}`).join(", "),
+          Action: (move) =>
+            move.stage === "moving" && move.copy === "complete" ? button("Finish", () => finish(move)) : "",
+        },
+        "No grain storage moves.",
+      ),
+    ),
+    problems.length > 0 &&
+      card(
+        "Problems",
+        table("Problems", problems, { Storage: (one) => one.storage, Problem: (one) => one.text }, "There are none."),
+      ),
   ];
 }

@@ -1,0 +1,124 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+internal sealed class MovesCommand : ShellCommand
+{
+    private const int DefaultLimit = 1000;
+
+    public override string Name => "moves";
+
+    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--all]";
+
+    public override string Summary => "Shows the moves of grain storages from other providers, and finishes them.";
+
+    public override string Details => $"""
+        moves                  storage= service= stage= copy= and the last copy's counts, then its problems
+        moves finish STORAGE   ends a move whose copy is complete
+        moves kept STORAGE     lists N (default {DefaultLimit}) kept rows without a known grain; --all adds the spares
+        moves discard STORAGE  deletes the spare rows; with --all, also those without a known grain
+        """;
+
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [new("service", TakesValue: true), new("limit", TakesValue: true), new("all", TakesValue: false)];
+
+    public override IReadOnlyList<string> Verbs { get; } = ["finish", "kept", "discard"];
+
+    public override (int Min, int Max) ArgumentCount => (0, 2);
+
+    public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) =>
+        arguments.Count == 0 ? (0, 2) : (2, 2);
+
+    public override async Task ExecuteAsync(
+        ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
+    {
+        if (arguments.Count > 0 && !Verbs.Any(verb => Means(arguments[0], verb)))
+            throw new ShellException(
+                "BadArgument", $"{arguments[0].Quoted} is not finish, kept or discard; usage: {Usage}");
+        MoveRows[] moves = await MoveRows.ListAsync(context.Store, new RecordStore(context.Store), cancellationToken)
+            .Where(move => (arguments.Option("service") is not { } service || Means(service, move.Keys.Service))
+                && (arguments.Count == 0 || Means(arguments[1], move.Keys.Provider))).ToArrayAsync(cancellationToken);
+        if (arguments.Count == 0)
+        {
+            await ShowAsync(context, moves, cancellationToken);
+            return;
+        }
+        MoveRows one = moves is [var only] ? only : throw new ShellException("BadArgument", moves is []
+            ? $"the storage {arguments[1].Quoted} has no move; type moves to list them"
+            : $"several services move a storage {arguments[1].Quoted}; name one with --service");
+        await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
+            : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
+            : DiscardAsync(context, one, arguments.Has("all"), cancellationToken));
+    }
+
+    private static bool Means(Word word, string part) =>
+        ProviderKeys.PartOrSelf(System.Text.Encoding.UTF8.GetString(word.Bytes.Span)) == part;
+
+    private static async Task ShowAsync(ShellContext context, MoveRows[] moves, CancellationToken token)
+    {
+        List<(MoveKeys Keys, string Stage, MoveAccount? Account)> found = [];
+        foreach (MoveRows move in moves)
+            found.Add((move.Keys, await move.DescribeStageAsync(token), await move.ReadAccountAsync(token)));
+        if (context.Output.Json is { } json)
+        {
+            json.List("moves", found, move =>
+            {
+                json.Text("storage", StateWords.TextOf(move.Keys.Provider))
+                    .Text("service", StateWords.TextOf(move.Keys.Service))
+                    .Text("stage", move.Stage).Text("copy", move.Account?.Phase ?? "none");
+                foreach ((string name, long count) in move.Account?.Counts ?? []) json.Number(name, count);
+                json.List("problems", move.Account?.Problems ?? [], problem => json.Text("text", problem));
+            });
+            return;
+        }
+        foreach ((MoveKeys keys, string stage, MoveAccount? account) in found)
+        {
+            context.Output.Line(
+                $"storage={StateWords.Name(keys.Provider)} service={StateWords.Name(keys.Service)} stage={stage} "
+                + (account is null ? "copy=none" : $"copy={account.Phase} at={account.At:s}Z "
+                    + string.Join(' ', account.Counts.Select(count => $"{count.Name}={count.Count}"))));
+            foreach (string problem in account?.Problems ?? []) context.Output.Line($"  problem={Field(problem)}");
+        }
+        context.Output.Line($"({found.Count} rows)");
+    }
+
+    private static async Task FinishAsync(ShellContext context, MoveRows move, CancellationToken token)
+    {
+        if (!await move.TryFinishAsync(token))
+            throw new AdministrationRefusedException(
+                "The move needs a complete copy first; type moves to see its problems.");
+        if (context.Output.Json is null) context.Output.Line("OK");
+    }
+
+    private static async Task ListKeptAsync(
+        ShellContext context, MoveRows move, CommandArguments arguments, CancellationToken token)
+    {
+        (string Description, bool IsSpare, int Bytes)[] rows = await move.Kept.ListAsync(token)
+            .Where(kept => !kept.Row.IsSpare || arguments.Has("all"))
+            .Select(kept => (kept.Row.Description, kept.Row.IsSpare, kept.Row.Payload.Length))
+            .Take((int)arguments.Integer("limit", 1, 1_000_000, DefaultLimit)).ToArrayAsync(token);
+        if (context.Output.Json is { } json)
+        {
+            json.List("kept", rows,
+                row => json.Text("row", row.Description).Text("grain", Owner(row.IsSpare)).Number("bytes", row.Bytes));
+            return;
+        }
+        foreach ((string description, bool isSpare, int bytes) in rows)
+            context.Output.Line($"row={Field(description)} grain={Owner(isSpare)} bytes={bytes}");
+        context.Output.Line($"({rows.Length} rows)");
+
+        static string Owner(bool isSpare) => isSpare ? "known" : "unknown";
+    }
+
+    private static async Task DiscardAsync(ShellContext context, MoveRows move, bool all, CancellationToken token)
+    {
+        if (await move.ReadStageAsync(token) != MoveStage.Finished)
+            throw new AdministrationRefusedException("The move has not finished; finish it before you discard rows.");
+        long count = await move.Kept.DiscardAsync(row => all || row.IsSpare, token);
+        if (context.Output.Json is { } json) json.Number("discarded", count);
+        else context.Output.Line($"discarded={count}");
+    }
+
+    private static string Field(string text) => Fields.Of(System.Text.Encoding.UTF8.GetBytes(text));
+}
