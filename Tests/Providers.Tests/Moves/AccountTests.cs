@@ -1,0 +1,134 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Raft.Migration;
+using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Processes;
+using Orleans.Storage;
+using StackExchange.Redis;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>What keeps a move from finishing.</summary>
+public sealed class AccountTests
+{
+    [RedisFact]
+    public async Task A_source_that_lists_nothing_or_less_than_grains_have_read_needs_an_explicit_word()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync(), wrong = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => other.AddTo(silo, "Default"));
+        for (int key = 1; key <= 2; key++) await cluster.Grains.GetGrain<IIntegerNote>(key).Write("old");
+        await cluster.DeployAsync(silo => Move(silo, other));
+
+        await AssertRefusedAsync(cluster, wrong.Source, "lists no state");
+        Assert.True((await cluster.Move.CopyInAsync(wrong.Source, new() { TrustsSource = true })).IsComplete);
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("new");
+        GrainId[] some = [cluster.Grains.GetGrain<IIntegerNote>(2).GetGrainId()];
+        await AssertRefusedAsync(cluster, StateSource.Grains(some.ToAsyncEnumerable()), "'integer' of integernote/1");
+        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Equal: 1, Newer: 1 });
+    }
+
+    [RedisFact]
+    public async Task A_replica_of_Redis_is_refused_as_a_source()
+    {
+        (LocalServer server, string address) =
+            await OtherStorage.StartRedisServerAsync($"--replicaof 127.0.0.1 {Ports.FreePort()}");
+        await using (server)
+        await using (ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(address))
+        {
+            Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(
+                async () => await StateSource.Redis(redis).ListAsync("service", [], null, default).CountAsync());
+            Assert.Contains("only replicas", refusal.Message);
+        }
+    }
+
+    [RedisFact]
+    public async Task A_dry_run_finds_what_the_store_would_refuse_or_change()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => other.AddTo(silo, "Default", binary: true));
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write(new string('x', 2000));
+        await cluster.Grains.GetGrain<IRichNote>(1).Write("lossy");
+        await cluster.Grains.GetGrain<IMadeNote>(1).Write("unreadable");
+        await cluster.DeployAsync(silo =>
+        {
+            Move(silo, other, binary: true);
+            silo.Services.Configure<OrleansRaftGrainStorageOptions>("Default",
+                options => (options.MaxStateBytes, options.GrainStorageSerializer) = (1000, new PlainJson()));
+        });
+        await AssertRefusedAsync(cluster, other.Source, "MaxStateBytes", "would change its", "PlainJson may not read");
+    }
+
+    [PostgresFact]
+    public async Task A_row_without_a_known_grain_is_kept_until_it_is_discarded_and_holds_up_a_move_out()
+    {
+        await using OtherStorage other = await OtherStorage.StartPostgresAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => other.AddTo(silo, "Default"));
+        foreach (string key in new[] { "cafe", "b2", "dead", "plain" }) await Note(key).Write(key);
+        await cluster.DeployAsync(silo => Move(silo, other));
+        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Kept: 3, Equal: 1 });
+        Assert.True(await cluster.Move.CopyInAsync(other.Source,
+            new() { Choose = row => row.Description.EndsWith("DEAD", StringComparison.Ordinal) ? [] : null })
+            is { IsComplete: true, Kept: 2, Equal: 1, LeftBehind: 1 });
+        await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.DiscardKeptAsync(_ => true));
+        await cluster.Move.FinishAsync();
+        Assert.Equal(["CAFE", "B2"], await cluster.Move.ListKeptAsync().Where(row => !row.IsSpare)
+            .Select(row => row.Description.Split(' ')[^1]).OrderDescending().ToArrayAsync());
+        Assert.Equal(
+            ("cafe", "cafe", null), (await Note("cafe").Read(), await Note("0CAFE").Read(), await Note("dead").Read()));
+
+        await cluster.DeployAsync(silo =>
+        {
+            other.AddTo(silo, "Default");
+            silo.MoveOutOfOrleansRaft();
+        });
+        Assert.True(await cluster.Move.CopyOutAsync(StateSource.Empty) is { IsComplete: false, Failed: 2 });
+        Assert.Equal(2, await cluster.Move.DiscardKeptAsync(row => !row.IsSpare));
+        Assert.True((await cluster.Move.CopyOutAsync(StateSource.Empty)).IsComplete);
+        Assert.Equal(("cafe", null), (await Note("cafe").Read(), await Note("b2").Read()));
+
+        IAnyNote Note(string key) => cluster.Grains.GetGrain<IStringNote>(key);
+    }
+
+    [RedisFact]
+    public async Task A_silo_without_the_storage_of_moved_subscriptions_does_not_start()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo =>
+        {
+            other.AddTo(silo, "news");
+            silo.MoveIntoOrleansRaft("news");
+        });
+        Exception refusal =
+            await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync(silo => silo.AddMemoryStreams("news")));
+        Assert.Contains("AddOrleansRaftGrainStorage(\"news\")", $"{refusal}");
+    }
+
+    private static void Move(ISiloBuilder silo, OtherStorage other, bool binary = false)
+    {
+        other.AddTo(silo, "Default", binary);
+        silo.MoveIntoOrleansRaft();
+    }
+
+    private static async Task AssertRefusedAsync(MovingCluster cluster, StateSource source, params string[] problems)
+    {
+        foreach (bool isDryRun in new[] { true, false })
+        {
+            CopyReport report = await cluster.Move.CopyInAsync(source, new() { IsDryRun = isDryRun });
+            Assert.True(!report.IsComplete && report.Failed == problems.Length, $"{report}");
+            Assert.All(problems, problem => Assert.Contains(problem, $"{report}"));
+        }
+        await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
+        Assert.Matches("copy=incomplete.*\n  problem=", await cluster.RunAsync("moves"));
+    }
+
+    private sealed class PlainJson : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => BinaryData.FromObjectAsJson(input);
+
+        public T? Deserialize<T>(BinaryData input) => input.ToObjectFromJson<T>();
+    }
+}

@@ -1,0 +1,33 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Migration;
+using Orleans.TestingHost;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>One silo that is deployed again and again, with the same store.</summary>
+internal sealed class MovingCluster : IAsyncDisposable
+{
+    private readonly InProcessTestCluster _cluster;
+    private Action<ISiloBuilder> _deployment = _ => { };
+
+    public MovingCluster() => _cluster = SharedCluster.Build(1, silo => _deployment(silo), _ => { });
+
+    public IServiceProvider Silo => _cluster.Silos[^1].ServiceProvider;
+
+    public IGrainFactory Grains => Silo.GetRequiredService<IGrainFactory>();
+
+    public GrainStateMove Move => Silo.GetRequiredService<GrainStateMove>();
+
+    public async Task DeployAsync(Action<ISiloBuilder> deployment)
+    {
+        _deployment = deployment;
+        await (_cluster.Silos.Count == 0 ? _cluster.DeployAsync() : _cluster.RestartSiloAsync(_cluster.Silos[0]));
+        foreach (GrainStateMove move in Silo.GetKeyedServices<GrainStateMove>(KeyedService.AnyKey))
+            await Wait.UntilAsync(() => move.HasBegunAsync());
+    }
+
+    /// <summary>Runs a line of the shell, and returns its output.</summary>
+    public Task<string> RunAsync(string line) => SharedCluster.RunAsync(Silo, line);
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+}

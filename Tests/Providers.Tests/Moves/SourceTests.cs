@@ -1,0 +1,76 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Migration;
+using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>Random grains of every kind read from the store what Orleans' own provider gave them, once that is
+/// gone.</summary>
+public sealed class SourceTests
+{
+    private const string News = ListeningNote.Streams;
+
+    [PostgresFact]
+    public Task Grains_move_from_PostgreSQL() => MoveAsync(OtherStorage.StartPostgresAsync, seed: 1);
+
+    [ProgramFact("mariadbd")]
+    public Task Grains_move_from_MariaDB() => MoveAsync(OtherStorage.StartMariaDbAsync, seed: 2);
+
+    [RedisFact]
+    public Task Grains_move_from_Redis() => MoveAsync(OtherStorage.StartRedisAsync, seed: 3);
+
+    [ProgramFact("azurite-table")]
+    public Task Grains_move_from_an_Azure_table() => MoveAsync(() => OtherStorage.StartAzureAsync(table: true), seed: 4);
+
+    [ProgramFact("azurite-blob")]
+    public Task Grains_move_from_Azure_blobs() => MoveAsync(() => OtherStorage.StartAzureAsync(table: false), seed: 5);
+
+    private static void AddStreams(ISiloBuilder silo) =>
+        silo.AddMemoryStreams(News, streams => streams.ConfigurePartitioning(1));
+
+    /// <param name="seed">An even one takes the binary format. A thorough run takes both.</param>
+    private static async Task MoveAsync(Func<Task<OtherStorage>> start, int seed)
+    {
+        for (int round = 0; round < Effort.Of(1, 2); round++, seed += 5)
+        {
+            (Random random, NoteModel model) = (new(seed), new());
+            await using var cluster = new MovingCluster();
+            GrainId[] notes;
+            await using (OtherStorage other = await start())
+            {
+                bool binary = seed % 2 == 0;
+                Action<ISiloBuilder> before = silo =>
+                    Array.ForEach(["Default", News], name => other.AddTo(silo, name, binary));
+                await cluster.DeployAsync(before + AddStreams);
+                notes = await model.FillAsync(cluster.Grains, random, binary, Effort.Of(40, 200));
+                await cluster.DeployAsync(
+                    before + AddStreams + (silo => silo.MoveIntoOrleansRaft().MoveIntoOrleansRaft(News)
+                    .CopyIntoOrleansRaft(_ => other.Source)));
+                await model.ChangeAsync(cluster.Grains, random.GetItems(notes, notes.Length / 8), random);
+                await FinishAsync(cluster, other);
+                await cluster.DeployAsync(silo => AddStreams(silo.AddOrleansRaftGrainStorage(News)));
+            }
+            await model.ChangeAsync(cluster.Grains, random.GetItems(notes, notes.Length / 4), random);
+            await model.CheckAsync(cluster.Grains, seed);
+            await model.ChangeAsync(cluster.Grains, notes, random);
+            Assert.Matches(@"^discarded=[1-9]", await cluster.RunAsync("moves discard Default --all"));
+            Assert.Equal("(0 rows)", await cluster.RunAsync("moves kept Default --all"));
+            await model.CheckAsync(cluster.Grains, seed);
+        }
+    }
+
+    private static async Task FinishAsync(MovingCluster cluster, OtherStorage other)
+    {
+        string shown = "";
+        await Wait.UntilAsync(async () => (shown = await cluster.RunAsync("moves")).Contains("complete"));
+        Assert.Matches("storage=Default .* stage=moving copy=complete .* kept=[1-9].* failed=0", shown);
+        Assert.Contains("grain=unknown", await cluster.RunAsync("moves kept Default"));
+        Assert.Equal("OK", await cluster.RunAsync("moves finish Default"));
+
+        var news = cluster.Silo.GetRequiredKeyedService<GrainStateMove>(News);
+        CopyReport report = await news.CopyInAsync(other.Source);
+        Assert.True(report is { IsComplete: true, Foreign: > 0 }, $"{report}");
+        await news.FinishAsync();
+    }
+}
