@@ -43,6 +43,8 @@ internal sealed class MovingSilo : IAsyncDisposable
         ProcessStartInfo start =
             ProgramFiles.Command(typeof(MovingSilo).Assembly.Location, [$"{body.Method.MetadataToken}"]);
         (start.Environment[Variable], start.RedirectStandardOutput) = (JsonSerializer.Serialize(settings), true);
+        // The process ends before optimizing pays.
+        start.Environment["DOTNET_TC_CallCounting"] = "0";
         LifeLine.Tie(start);
         _process = Process.Start(start)!;
         _process.OutputDataReceived += (_, line) => _log.Enqueue(line.Data);
