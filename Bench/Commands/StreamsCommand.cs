@@ -64,8 +64,8 @@ internal static class StreamsCommand
     {
         ProducerStep[] steps = [ProducerStep.Write, ProducerStep.Stage, ProducerStep.Write];
         List<StreamRun>[] results = [[], [], []];
-        for (int turn = 0; turn < steps.Length * rounds; turn++)
-            results[turn % steps.Length].Add(await load.RunAsync(Ours, producers, duration, TimeSpan.Zero, steps[turn % steps.Length]));
+        foreach (int side in Enumerable.Range(0, steps.Length * rounds).Select(turn => turn % steps.Length))
+            results[side].Add(await load.RunAsync(Ours, producers, duration, TimeSpan.Zero, steps[side]));
         var table = new MarkdownTable("write", "per second", "costs plain writes");
         foreach ((ProducerStep step, List<StreamRun> runs) in steps.Zip(results))
         {

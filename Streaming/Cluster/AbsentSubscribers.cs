@@ -40,7 +40,8 @@ internal sealed class AbsentSubscribers(IClusterManifestProvider manifests, Time
         {
             foreach (((GrainType grainClass, string pattern), long since) in _absentSince)
             {
-                bool mayMatch = !pattern.StartsWith(OneNamespace, StringComparison.Ordinal) || pattern == OneNamespace + streamNamespace;
+                bool mayMatch = !pattern.StartsWith(OneNamespace, StringComparison.Ordinal)
+                    || pattern == OneNamespace + streamNamespace;
                 if (mayMatch && time.GetElapsedTime(since) < Patience)
                     throw new TimeoutException($"No running silo has the implicit subscriber '{grainClass}'. If none has it "
                         + $"for {Patience.TotalMinutes} minutes, the stream continues without it.");

@@ -23,7 +23,6 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     private readonly HashSet<OpenStream> _untold = [];
     private readonly Signal _news = new(queue.Runtime.Time);
     private readonly SemaphoreSlim _loads = new(4);
-    private readonly SubscriberLookups? _lookups;
     private OpenStream[] _told = [];
 
     public QueueContext Queue => queue;
@@ -40,10 +39,11 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     /// <summary>Cancelled when a reader that stops no longer waits for its subscribers' answers.</summary>
     public required CancellationToken CallsEnded { get; init; }
 
-    /// <summary>Without this, the agent must find the subscribers of each stream that it is told of.</summary>
-    public ISubscriptions Subscriptions { init => _lookups = new SubscriberLookups(queue, value, Wake); }
+    public required ISubscriptions Subscriptions { get; init; }
 
     public bool IsIdle => _busy.Count == 0;
+
+    private SubscriberLookups Lookups => field ??= new SubscriberLookups(queue, Subscriptions, Wake);
 
     public StreamToken TokenBefore(OpenStream stream, EventPosition next) =>
         StreamToken.Before(queue.Publisher.Provider, stream.Name, next);
@@ -53,7 +53,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     {
         OpenStream stream = Open(row.Content.Stream);
         stream.Add(row);
-        _lookups?.Note(stream, row);
+        Lookups.Note(stream, row);
         Wake(stream);
     }
 
@@ -64,12 +64,12 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     /// <summary>Goes on from the record of another reader, which the index has adopted.</summary>
     public void Adopt(ReaderRecord record)
     {
-        _lookups?.NoteSkipped();
+        Lookups.NoteSkipped();
         foreach (WaitingStream waiting in record.Waiting)
         {
             OpenStream stream = Open(waiting.Stream);
             stream.Adopt(waiting);
-            _lookups?.Hold(stream, waiting.From);
+            Lookups.Hold(stream, waiting.From);
         }
         foreach (OpenStream stream in _streams.Values)
         {
@@ -113,7 +113,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
                 waiting.Add(stream.Describe(from));
                 // The agent leaves a cursor alone after a failure, until it is told of the stream again.
                 Wake(stream);
-                _lookups?.NoteWaiting(stream, new EventPosition(index.Read.Sequence + 1));
+                Lookups.NoteWaiting(stream, new EventPosition(index.Read.Sequence + 1));
                 continue;
             }
             stream.NoteDelivered();
@@ -265,7 +265,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
     private void Wake(OpenStream stream)
     {
         // The end of its first lookup wakes the stream.
-        if (_lookups is not null && stream.Subscribers.Found is null) return;
+        if (stream.Subscribers.Found is null) return;
         _untold.Add(stream);
         _news.Set();
     }

@@ -73,15 +73,17 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
             if (events.TrueForAll(staged => staged.FailedValue is null) || faults.Has(FaultPoint.EventOutlivesItsChange))
                 return true;
             byte[] hash = _hash();
-            // A call that tries again may have staged the same events again.
-            HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused
-                && (Differs(staged) || events.Exists(other => other.FailedValue is null && other.Repeats(staged.Provider, staged.Decode()))))];
+            HashSet<StagedEvent> undone =
+                [.. events.Where(staged => staged.IsRefused && (Differs(staged) || IsStagedAgain(staged)))];
             if (undone.Count(Differs) is > 0 and var count) outbox.Dropped?.Invoke(count);
             events.RemoveAll(undone.Contains);
             outbox.Staged.RemoveAll(undone.Contains);
             return !events.Exists(Differs);
 
             bool Differs(StagedEvent staged) => staged.FailedValue?.AsSpan().SequenceEqual(hash) == false;
+
+            bool IsStagedAgain(StagedEvent staged) =>
+                events.Exists(other => other.FailedValue is null && other.Repeats(staged.Provider, staged.Decode()));
         }
 
         public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token)

@@ -37,8 +37,8 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
     /// <summary>Adds the application that reaches a bug. Those of streams, and then of states, end their list.</summary>
     public static SimulationOptions WithWorkFor(FaultPoint bug, SimulationOptions options) => bug switch
     {
-        >= FaultPoint.WriteIgnoresGuard => options with { States = true },
-        >= FaultPoint.EventOutlivesItsChange => options with { Streams = true },
+        >= FaultPoint.WriteIgnoresGuard => options with { States = true, Streams = false },
+        >= FaultPoint.EventOutlivesItsChange => options with { Streams = true, States = false },
         _ => options,
     };
 

@@ -63,6 +63,7 @@ root.SetAction(parsed =>
     Require(parsed.GetValue(nodes) is >= 3 and <= 99, "--nodes must be 3 to 99: a group has three replicas.");
     Require(parsed.GetValue(groups) is >= 1 and <= 100, "--groups must be 1 to 100.");
     Require(parsed.GetValue(seconds) is > 0 and <= 86_400, "--seconds must be above 0 and at most 86400.");
+    Require(!parsed.GetValue(states) || !parsed.GetValue(streams), "Choose --states or --streams: they need different limits.");
     var options = new SimulationOptions
     {
         Nodes = parsed.GetValue(nodes),

@@ -115,7 +115,8 @@ public sealed class OutboxTests(SharedCluster cluster)
     public async Task An_event_is_in_its_queue_when_the_write_returns()
     {
         (IStagingGrain grain, Recorder<int> recorder) = await StartAsync();
-        IAsyncStream<int> stream = cluster.Client.GetStreamProvider(SharedCluster.Streams).GetStream<int>("plain", grain.GetPrimaryKey());
+        IAsyncStream<int> stream =
+            cluster.Client.GetStreamProvider(SharedCluster.Streams).GetStream<int>("plain", grain.GetPrimaryKey());
         await RaftTestCluster.WaitAsync("every silo knows the cluster's formats", async () =>
             (await Task.WhenAll(cluster.Cluster.Silos.Select(silo => ((KvClient)silo.ServiceProvider.GetStore())
                 .CanCatchUpAsync(default).AsTask()))).All(knows => knows));

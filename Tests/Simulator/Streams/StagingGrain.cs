@@ -86,13 +86,15 @@ internal sealed class StagingGrain
     /// <param name="changes">Null deletes the state.</param>
     private async Task WriteAsync(int[]? changes)
     {
-        ReadOnlyMemory<byte>? value = changes is null ? default(ReadOnlyMemory<byte>?) : MemoryMarshal.AsBytes<int>(changes).ToArray();
+        ReadOnlyMemory<byte>? value =
+            changes is null ? default(ReadOnlyMemory<byte>?) : MemoryMarshal.AsBytes<int>(changes).ToArray();
         IStagedEvents? events = _outbox.Take(Held);
         try
         {
             _mustRead = events?.Accept(value) == false;
             if (_mustRead || IsRefused(events)) return;
-            RecordWrite write = await _silo.Rows.ChangeAsync(_address, _version, new(value, StateFacts.None) { Events = events }, default);
+            RecordWrite write =
+                await _silo.Rows.ChangeAsync(_address, _version, new(value, StateFacts.None) { Events = events }, default);
             if (_mustRead = !write.Applied) return;
             events?.NoteCommitted(write.Version.Number);
             _world.Count("staged events", _unsaved.Count);
