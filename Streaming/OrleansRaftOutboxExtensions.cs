@@ -23,7 +23,7 @@ public static class OrleansRaftOutboxExtensions
     {
         EventRow row = Serialize(grain, stream, item);
         ActivationOutbox activation = OutboxOf(grain);
-        activation.RequireAnyState();
+        activation.RequireOnlyOwnStates();
         activation.Outbox.Add(stream.ProviderName, row);
     }
 

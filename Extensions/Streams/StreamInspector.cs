@@ -75,6 +75,9 @@ public sealed class StreamInspector(IKeyValueStore store)
     public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
         LettersOf(letter).DeleteAsync(letter.Id, cancellationToken);
 
+    internal async Task<string[]> ListProvidersAsync(CancellationToken token) =>
+        await LayoutsAsync(token).Select(layout => layout.Provider).Distinct().ToArrayAsync(token);
+
     /// <summary>When the first row from a sequence number on was published; null if there is no such row.</summary>
     internal static async Task<DateTimeOffset?> FindTimeAsync(StoreQueue queue, long first, CancellationToken token)
     {

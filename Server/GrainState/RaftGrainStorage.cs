@@ -104,7 +104,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     {
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
         string? expected = grainState.ETag;
-        if (events?.Accept(change.Value) == false)
+        if (events?.Accept(change.Value, change.Facts.Claims) == false)
         {
             throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has changed since a write "
                 + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "

@@ -55,9 +55,9 @@ internal static partial class StreamLog
         + "subscription to {Stream} ends, and it will not get the events that wait for it.")]
     public static partial void Dropped(ILogger logger, GrainId subscriber, StreamName stream);
 
-    [LoggerMessage(555, LogLevel.Warning, "{Grain} writes a changed state after a unique index has refused it, so the "
-        + "{Count} events of the refused write are dropped. Call UnstageEvent to confirm that, or KeepStagedEvents to "
-        + "publish them.")]
+    [LoggerMessage(555, LogLevel.Warning, "{Grain} no longer has the value that a unique index refused, so the {Count} "
+        + "events of that write were dropped. After a UniqueIndexException, call UnstageEvent or KeepStagedEvents to say "
+        + "which events still hold.")]
     public static partial void DroppedRefused(ILogger logger, GrainId grain, int count);
 
     [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates with {Count} staged events. If its next silo runs 0.3.0 or "

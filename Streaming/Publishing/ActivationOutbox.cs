@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Collections.Concurrent;
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
 using Orleans.Raft.Extensions;
@@ -12,6 +14,8 @@ namespace Orleans.Raft.Streaming;
 internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMigrationParticipant
 {
     private const string MigrationKey = "orleans.raft.outbox";
+
+    private static readonly ConcurrentDictionary<Type, int> s_declaredStates = [];
 
     // The states that can store events. The holder is null after a migration, and if several states have the name.
     private (string Name, object? Holder)[] _states = [];
@@ -30,10 +34,13 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
         return outbox;
     }
 
-    /// <exception cref="InvalidOperationException">No state of the activation can store events.</exception>
-    public void RequireAnyState()
+    /// <exception cref="InvalidOperationException">The grain has no state, or one that cannot store events.</exception>
+    public void RequireOnlyOwnStates()
     {
-        if (_states.Length == 0 && !_statesAreUnknown) throw NotOurs($"{grain.GrainId} has no state that");
+        if (_statesAreUnknown) return;
+        if (_states.Length == 0) throw NotOurs($"{grain.GrainId} has no state that can publish events.");
+        if (_states.Length < s_declaredStates.GetOrAdd(grain.GrainInstance!.GetType(), CountDeclaredStates))
+            throw NotOurs($"{grain.GrainId} also has a state that cannot publish events, so name the event's state.");
     }
 
     /// <returns>Null if the name cannot be found out.</returns>
@@ -45,7 +52,7 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
         string? told = NameProbe.Of(state);
         return _statesAreUnknown || Array.Exists(_states, known => known.Holder is null && known.Name == (told ?? known.Name))
             ? told
-            : throw NotOurs($"The state '{told ?? typeof(TState).Name}' of {grain.GrainId} is not one that");
+            : throw NotOurs($"The state '{told ?? typeof(TState).Name}' of {grain.GrainId} cannot publish events.");
     }
 
     public void KeepAll() => _outbox?.KeepAll();
@@ -78,9 +85,17 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
         if (moved?.Events.Count > 0) _outbox = Open(moved.Events);
     }
 
-    private static InvalidOperationException NotOurs(string subject) => new($"{subject} was read from a grain storage of "
-        + "Orleans.Raft and is not transactional, so no write could publish the event. Nothing was staged. Publish it "
-        + "with OnNextAsync instead.");
+    private static InvalidOperationException NotOurs(string problem) => new($"{problem} Only a state that was read from a "
+        + "grain storage of Orleans.Raft can, and no transactional one. Nothing was staged. OnNextAsync needs no state.");
+
+    /// <summary>The fewest different state names that a constructor of the class asks for.</summary>
+    private static int CountDeclaredStates(Type grainClass) => grainClass.GetConstructors()
+        .Select(constructor => constructor.GetParameters()
+            .Select(parameter => parameter.GetCustomAttribute<PersistentStateAttribute>() is { } state
+                ? state.StateName ?? parameter.Name
+                : null)
+            .OfType<string>().Distinct().Count())
+        .DefaultIfEmpty().Min();
 
     private Outbox Open(List<StagedEvent> staged)
     {

@@ -63,27 +63,30 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
 
     private sealed class Write(Outbox outbox, List<StagedEvent> events, FaultPoints faults) : IStagedEvents
     {
-        // Null until the state is serialized. A value is hashed only if a write fails.
-        private Func<byte[]>? _hash;
+        // Null until the state is serialized. They are hashed only after a write has failed.
+        private (ReadOnlyMemory<byte>? Value, IEnumerable<byte[]> Claims)? _state;
         private Action<long>? _noteVersion;
 
-        public bool Accept(ReadOnlyMemory<byte>? value)
+        public bool Accept(ReadOnlyMemory<byte>? value, IEnumerable<byte[]> claims)
         {
-            _hash = () => value is { } bytes ? SHA256.HashData(bytes.Span) : [0];
+            _state = (value, claims);
             if (events.TrueForAll(staged => staged.FailedValue is null) || faults.Has(FaultPoint.EventOutlivesItsChange))
                 return true;
-            byte[] hash = _hash();
-            HashSet<StagedEvent> undone =
-                [.. events.Where(staged => staged.IsRefused && (Differs(staged) || IsStagedAgain(staged)))];
+            byte[][] hashes = [Hash(ofClaims: false), Hash(ofClaims: true)];
+            List<StagedEvent> fresh = events.FindAll(staged => staged.FailedValue is null);
+            HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused && IsUndone(staged))];
             if (undone.Count(Differs) is > 0 and var count) outbox.Dropped?.Invoke(count);
             events.RemoveAll(undone.Contains);
             outbox.Staged.RemoveAll(undone.Contains);
             return !events.Exists(Differs);
 
-            bool Differs(StagedEvent staged) => staged.FailedValue?.AsSpan().SequenceEqual(hash) == false;
+            bool Differs(StagedEvent staged) =>
+                staged.FailedValue is { } failed && !Array.Exists(hashes, hash => hash.AsSpan().SequenceEqual(failed));
 
-            bool IsStagedAgain(StagedEvent staged) =>
-                events.Exists(other => other.FailedValue is null && other.Repeats(staged.Provider, staged.Decode()));
+            // A call that only takes another value and writes again still means its events, so it must say what it wants.
+            bool IsUndone(StagedEvent staged) => Differs(staged)
+                ? fresh.Count > 0 || staged.Call is null || staged.Call != s_call.Value
+                : fresh.Exists(again => again.Repeats(staged.Provider, staged.Decode()));
         }
 
         public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token)
@@ -100,7 +103,8 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
 
         public void NoteFailed(bool mustBeUndone)
         {
-            byte[] hash = _hash?.Invoke() ?? [];
+            // While a state keeps the values that an index has refused, the grain has undone nothing.
+            byte[] hash = Hash(ofClaims: mustBeUndone);
             foreach (StagedEvent staged in events)
             {
                 staged.FailedValue ??= hash;
@@ -108,5 +112,13 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
                 staged.IsRefused |= mustBeUndone && staged.Call is not null && staged.Call == s_call.Value;
             }
         }
+
+        private byte[] Hash(bool ofClaims) => _state switch
+        {
+            null => [],
+            var (_, claims) when ofClaims => [1, .. SHA256.HashData([.. claims.SelectMany(SHA256.HashData)])],
+            (Value: { } bytes, _) => [2, .. SHA256.HashData(bytes.Span)],
+            _ => [3],
+        };
     }
 }

@@ -18,7 +18,7 @@ internal sealed class StagedEvent(string provider, byte[] row)
     [Id(2)]
     public string? StateName { get; set; }
 
-    /// <summary>A hash of the value that a failed write of this event had; null if no write has failed.</summary>
+    /// <summary>A hash of what a failed write of this event would have stored; null if no write has failed.</summary>
     [Id(3)]
     public byte[]? FailedValue { get; set; }
 

@@ -10,6 +10,9 @@ internal sealed record StateFacts(IReadOnlyDictionary<IndexShape, byte[][]> Valu
     public bool MayExpire { get; init; }
 
     public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>The values in unique indexes.</summary>
+    public IEnumerable<byte[]> Claims => Values.Where(index => index.Key.IsUnique).SelectMany(index => index.Value);
 }
 
 /// <summary>A write of a state.</summary>

@@ -67,6 +67,7 @@ internal sealed class StreamsCommand : ShellCommand
     private static async Task ListDeadLettersAsync(
         StreamInspector streams, string? provider, ShellOutput output, CancellationToken token)
     {
+        if (provider is not null) await RequireProviderAsync(streams, provider, token);
         long count = 0;
         JsonResult? json = output.Json?.BeginList("deadLetters");
         await foreach (DeadLetter letter in streams.GetDeadLettersAsync(provider, token))
@@ -91,6 +92,7 @@ internal sealed class StreamsCommand : ShellCommand
         (string provider, Word word) = (arguments[1].ToText("the provider"), arguments[2]);
         bool resends = !arguments[0].Equals("discard"u8);
         string id = word.ToText("the id");
+        await RequireProviderAsync(streams, provider, token);
         long count = 0;
         // A letter that is sent again may come back while this runs, so the list is read first.
         foreach (DeadLetter letter in await streams.GetDeadLettersAsync(provider, token)
@@ -103,5 +105,13 @@ internal sealed class StreamsCommand : ShellCommand
                 $"there is no dead letter {word.Quoted}; list them with streams dead");
         if (output.Json is { } json) json.Flag("ok", true).Number(resends ? "resent" : "deleted", count);
         else output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
+    }
+
+    private static async Task RequireProviderAsync(StreamInspector streams, string provider, CancellationToken token)
+    {
+        string[] known = await streams.ListProvidersAsync(token);
+        if (known.Contains(provider)) return;
+        throw new ShellException("BadArgument", $"there is no stream provider {Fields.Of(provider)}; the store has "
+            + (known.Length == 0 ? "none" : string.Join(", ", known.Select(name => Fields.Of(name)))));
     }
 }

@@ -124,6 +124,7 @@ public sealed class DeliveryTests(SharedCluster cluster)
         Assert.Equal([0, 1, 2, 3, 4, 6, 7, 8, 9], await picky.UntilAsync(9));
         DeadLetter letter = Assert.Single(await LettersOfAsync(stream));
         Assert.Equal("FormatException: not five", letter.Reason);
+        Assert.Matches("no stream provider evnets; .* events", await cluster.RunAsync("streams resend evnets all"));
         Assert.Contains($"id={letter.Id} ", await cluster.RunAsync("streams dead events"));
 
         picky.Before = _ => Task.CompletedTask;

@@ -49,7 +49,8 @@ public sealed class OutboxTests(SharedCluster cluster)
     [InlineData("1 2 unstage-1 write", "2")]
     [InlineData("1 1 unstage-1 write", "1")]
     [InlineData("taken 1 try undo 2 write", "2")]
-    [InlineData("taken 1 try undo count write", "")]
+    [InlineData("taken 1 try undo ; count write", "")]
+    [InlineData("taken 1 try ; free count write", "1")]
     [InlineData("taken 1 try free write", "1")]
     [InlineData("taken 1 try free 1 write", "1")]
     [InlineData("taken 1 try free 2 write", "1 2")]
@@ -73,6 +74,7 @@ public sealed class OutboxTests(SharedCluster cluster)
     [Theory]
     [InlineData("large 1 try", "small write")]
     [InlineData("large 1 try", "clear")]
+    [InlineData("count", "taken 1 try own write")]
     [InlineData("count 1", "taken 2 try undo write")]
     public async Task A_write_is_refused_if_it_may_lack_the_change_of_an_event(string first, string second)
     {
@@ -105,6 +107,8 @@ public sealed class OutboxTests(SharedCluster cluster)
         Assert.Contains("'foreign'", (await Assert.ThrowsAsync<InvalidOperationException>(() => grain.Run("foreign"))).Message);
         await MigrateAsync(grain);
         await Assert.ThrowsAsync<InvalidOperationException>(() => grain.Run("foreign"));
+        Assert.Contains("name the event's state",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => grain.Run("any"))).Message);
         await Assert.ThrowsAsync<InvalidOperationException>(
             () => cluster.Client.GetGrain<IForeignGrain>(staging.GetPrimaryKey()).Stage());
         await grain.Run("1 write");

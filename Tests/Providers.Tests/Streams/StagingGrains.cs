@@ -83,6 +83,7 @@ public sealed class ClaimingGrain([PersistentState("claim", SharedCluster.SmallS
             if (int.TryParse(step, out int number)) this.StageEvent(OwnStream, number, claim);
             else if (step.Split('-') is ["unstage", [var digit]]) Assert.True(this.UnstageEvent(OwnStream, digit - '0'));
             else if (step == "foreign") this.StageEvent(OwnStream, 0, foreign);
+            else if (step == "any") this.StageEvent(OwnStream, 0);
             else if (step == "keep") this.KeepStagedEvents();
             else if (step == "count") claim.State.Count++;
             else if (step is "large" or "small") claim.State.Padding = new string('x', step == "large" ? 2000 : 0);

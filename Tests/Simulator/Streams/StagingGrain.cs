@@ -91,7 +91,7 @@ internal sealed class StagingGrain
         IStagedEvents? events = _outbox.Take(Held);
         try
         {
-            _mustRead = events?.Accept(value) == false;
+            _mustRead = events?.Accept(value, claims: [value?.ToArray() ?? []]) == false;
             if (_mustRead || IsRefused(events)) return;
             RecordWrite write =
                 await _silo.Rows.ChangeAsync(_address, _version, new(value, StateFacts.None) { Events = events }, default);
