@@ -14,6 +14,9 @@ internal sealed class CopyJob(
     /// <summary>Each run reads the whole source, and most problems need a person.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromMinutes(10);
 
+    /// <summary>A copy from before this silo's start may have had another source or other options.</summary>
+    private readonly DateTimeOffset _started = services.GetRequiredService<ProviderRuntime>().Now;
+
     private StateSource Source => field ??= source(services);
 
     public override void Check()
@@ -33,7 +36,7 @@ internal sealed class CopyJob(
         await turns.TryAloneAsync($"{stages.Keys.Service} {stages.Keys.Provider}", async holding =>
         {
             HasEnded = await stages.HaveArrivedAsync(holding)
-                || await stages.Rows.ReadAccountAsync(holding) is { Phase: "complete" };
+                || await stages.Rows.ReadAccountAsync(holding) is { Phase: "complete" } last && last.At >= _started;
             if (HasEnded) return;
             await services.GetRequiredService<SiloStates>().UseNewestFormatsAsync("CopyIntoOrleansRaft", holding);
             CopyReport report =

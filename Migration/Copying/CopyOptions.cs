@@ -45,7 +45,8 @@ public sealed record UnclearState(string Description, IReadOnlyList<GrainId> Can
 /// <summary>A row of the source that the store keeps under the source's key. A grain gets it when it first reads the state.
 /// </summary>
 /// <param name="Description">The state as the provider names it.</param>
-/// <param name="IsSpare">Whether a grain is known for the row, which is kept only because others could share it.</param>
+/// <param name="IsSpare">Whether a grain is known for the row, which is kept because others could share it. For those, such
+/// as a grain that makes its state itself, it is the only copy.</param>
 public sealed record KeptState(string Description, bool IsSpare);
 
 /// <summary>How far a copy has come. All counts except the first two come from the comparison after the copying.

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 
@@ -30,7 +31,7 @@ public sealed class GrainStateMove
 
     /// <summary>
     /// Copies into the store what it lacks, and then compares. It never replaces what a grain has written. After an
-    /// interruption, the next call goes on where this one was, on any silo.
+    /// interruption, the next call resumes where this one stopped, on any silo.
     /// </summary>
     /// <exception cref="InvalidOperationException">The move has not begun, or it goes the other way.</exception>
     public async Task<CopyReport> CopyInAsync(
@@ -40,11 +41,21 @@ public sealed class GrainStateMove
         options ??= new CopyOptions();
         if (!options.IsDryRun && await _stages.ReadAsync(cancellationToken) == MoveStage.Finished)
             throw new InvalidOperationException($"The move of '{_name}' has finished, so nothing more is copied.");
-        CopyReport report = await CopyAsync(source, MoveDirection.In, options, cancellationToken);
-        if (options.IsDryRun) return report;
-        await _stages.NoteComparedAsync(report.IsComplete, cancellationToken);
-        await _stages.Rows.WriteAccountAsync(report.ToAccount(report.IsComplete ? "complete" : "incomplete",
-            _services.GetRequiredService<ProviderRuntime>().Now), cancellationToken);
+        if (options.IsDryRun || _stages.Direction != MoveDirection.In)
+            return await CopyAsync(source, MoveDirection.In, options, cancellationToken);
+        // An earlier comparison no longer counts, even if this copy never ends.
+        await _stages.NoteComparedAsync(isComplete: false, cancellationToken);
+        CopyReport report;
+        try
+        {
+            report = await CopyAsync(source, MoveDirection.In, options, cancellationToken);
+        }
+        catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
+        {
+            await NoteAsync(Failure($"The copy has stopped. {failure.Message}"), cancellationToken);
+            throw;
+        }
+        await NoteAsync(report, cancellationToken);
         return report;
     }
 
@@ -76,7 +87,7 @@ public sealed class GrainStateMove
 
     /// <summary>
     /// Makes the other provider's states equal to the store's, and then compares. After an interruption, the next call
-    /// goes on where this one was, on any silo.
+    /// resumes where this one stopped, on any silo.
     /// </summary>
     /// <param name="target">
     /// Lists the other provider's states. Those that the store no longer has are cleared there.
@@ -87,6 +98,20 @@ public sealed class GrainStateMove
     {
         ArgumentNullException.ThrowIfNull(target);
         return CopyAsync(target, MoveDirection.Out, options ?? new CopyOptions(), cancellationToken);
+    }
+
+    private static CopyReport Failure(string problem)
+    {
+        var tally = new CopyTally();
+        tally.Fail(problem);
+        return tally.Report;
+    }
+
+    private async Task NoteAsync(CopyReport report, CancellationToken token)
+    {
+        await _stages.NoteComparedAsync(report.IsComplete, token);
+        await _stages.Rows.WriteAccountAsync(report.ToAccount(
+            report.IsComplete ? "complete" : "incomplete", _services.GetRequiredService<ProviderRuntime>().Now), token);
     }
 
     private async Task<CopyReport> CopyAsync(
@@ -107,9 +132,14 @@ public sealed class GrainStateMove
         // The other provider has never been out of use, and the store has nothing of its own.
         if (direction == MoveDirection.Out && await _stages.IsPreparedAsync(token)) return new() { IsComplete = true };
 
-        CopyReport report = _services.GetKeyedService<IGrainStorage>(_name) is MovingGrainStorage storage
-            ? await CopyStatesAsync(storage, other, options, token)
-            : new CopyReport();
+        CopyReport report = _services.GetKeyedService<IGrainStorage>(_name) switch
+        {
+            MovingGrainStorage storage => await CopyStatesAsync(storage, other, options, token),
+            not (null or RaftGrainStorage) when other != StateSource.Empty => Failure(
+                $"The grain storage '{_name}' was added after the move, so its states do not move. Add it before the move. "
+                + "To move only the reminders, copy with StateSource.Empty."),
+            _ => new CopyReport(),
+        };
         if (_name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
             && _services.GetService<IReminderTable>() is MovingReminderTable reminders)
             report = report with { Reminders = await reminders.CopyAsync(!options.IsDryRun, token) };

@@ -73,11 +73,12 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
             throw new InvalidOperationException("it must be kept under the source's key, which version 0.3.0 cannot read. "
                 + "Upgrade all silos, run 'kv upgrade finish', and copy again");
         }
-        IGrainStorageSerializer ours = options.FormerSerializerOf?.Invoke(payload) ?? options.GrainStorageSerializer;
+        if (options.FormerSerializerOf?.Invoke(payload) is not null) return;
+        IGrainStorageSerializer ours = options.GrainStorageSerializer;
         if (ours.GetType() == _theirs?.GetType() || (IsUsual(ours) && IsUsual(_theirs))) return;
         throw new InvalidOperationException("it must be kept as the provider has serialized it "
             + $"({_theirs?.GetType().Name ?? "with an unknown serializer"}), which the store's {ours.GetType().Name} "
-            + "may not read. Set GrainStorageSerializer or FormerSerializerOf in this storage's "
-            + " OrleansRaftGrainStorageOptions");
+            + "may not read. Name its serializer with FormerSerializerOf in this storage's "
+            + "OrleansRaftGrainStorageOptions");
     }
 }

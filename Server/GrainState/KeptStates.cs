@@ -36,7 +36,16 @@ internal sealed class KeptStates(KeptRows rows, ProviderRuntime runtime, bool is
             return known.Schemes;
         // Other callers go on with the last answer meanwhile. A stale read wakes no idle group.
         if (known is not null) Interlocked.CompareExchange(ref _known, known with { At = runtime.Now }, known);
-        string[] schemes = await rows.ReadSchemesAsync(known is null ? default : Consistency.Stale, token);
+        string[] schemes;
+        try
+        {
+            schemes = await rows.ReadSchemesAsync(known is null ? default : Consistency.Stale, token);
+        }
+        catch (UnavailableException) when (known is not null)
+        {
+            // The caller's own group may well serve, and no restore can add rows to a group that does not.
+            return known.Schemes;
+        }
         if (schemes is not []) _known = new Known(schemes, runtime.Now);
         else Interlocked.CompareExchange(ref _known, new Known(schemes, runtime.Now), null);
         return schemes;

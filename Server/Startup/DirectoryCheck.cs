@@ -13,6 +13,7 @@ internal sealed record OwnDirectory(ServiceDescriptor Registration);
 internal sealed class StoreManifest(IServiceCollection services) : IGrainPropertiesProvider
 {
     public const string Own = "orleans-raft";
+    public const string Other = "other";
 
     private const string Property = "orleans-raft-directory";
     private const string Carrier = "Orleans.Raft.Grains.KvGrain";
@@ -33,7 +34,7 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
         properties[Property] = services.Any(service =>
             service is { IsKeyedService: false, ImplementationInstance: OwnDirectory own } && own.Registration == last)
             ? Own
-            : "other";
+            : Other;
     }
 
     private static string? PropertyOf(GrainManifest manifest, string name) => manifest.Grains.Keys
@@ -76,8 +77,10 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         }
         string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
-            if (here is not null && StoreManifest.DirectoryOf(other) is { } there && there != here)
-                throw Refuse(silo, here);
+        {
+            string? there = StoreManifest.LacksStore(other) ? StoreManifest.Other : StoreManifest.DirectoryOf(other);
+            if (here is not null && there is not null && there != here) throw Refuse(silo, here);
+        }
 
         SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint))];
     }
@@ -86,7 +89,7 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         ? $"This silo keeps the default grain directory in the store, but the silo at {silo.Endpoint} does not, so grains "
             + "would be active twice. To keep the present directory, replace UseOrleansRaft() with the single "
             + "providers, such as AddOrleansRaftGrainStorageAsDefault() and UseOrleansRaftReminders(). To change it, "
-            + " stop all silos first."
+            + "stop all silos first."
         : $"The silo at {silo.Endpoint} keeps the default grain directory in the store, but this silo does not, so grains "
             + "would be active twice. Add AddOrleansRaftGrainDirectoryAsDefault() here, or stop all silos to change "
             + "the directory.");

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
@@ -22,7 +23,8 @@ internal sealed class LateFormation(IServiceProvider services) : Job("formation"
 
     /// <summary>Whether the start goes on without the store, because an active silo does not have it yet.</summary>
     public bool TryDefer() => _isAwaited = IsNeeded && !services.GetRequiredService<SiloFolder>().HasStore
-        && services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values.Any(StoreManifest.LacksStore);
+        && services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values.Any(StoreManifest.LacksStore)
+        && !HaveAllOtherNodesTheStore();
 
     public override async Task RunAsync(CancellationToken token)
     {
@@ -35,5 +37,15 @@ internal sealed class LateFormation(IServiceProvider services) : Job("formation"
             await nodes.Serving.WaitAsync(token);
         }
         (_isAwaited, HasEnded) = (false, true);
+    }
+
+    /// <summary>Then the store can form or serve now, and the silos that lack it may lack it for good.</summary>
+    private bool HaveAllOtherNodesTheStore()
+    {
+        SiloNodes nodes = services.GetRequiredService<SiloNodes>();
+        SiloAddresses silos = services.GetRequiredService<SiloAddresses>();
+        ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
+        return nodes.Options.Nodes.All(node => node.Value == nodes.SiloName || (silos.Find(node.Value) is { } address
+            && cluster.Silos.TryGetValue(address, out GrainManifest? manifest) && !StoreManifest.LacksStore(manifest)));
     }
 }

@@ -86,6 +86,8 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     /// <returns>False if the last copy has not found everything in the store.</returns>
     public async Task<bool> TryFinishAsync(CancellationToken token)
     {
+        // Version 0.3.0 has written no account, and its comparison missed rows.
+        if (await ReadAccountAsync(token) is not { Phase: "complete" }) return await ReadStageAsync(token) == MoveStage.Finished;
         byte[] moving = [(byte)MoveStage.Moving], finished = [(byte)MoveStage.Finished];
         if (await new WritePlan().RequireValue(ComparedKey, "1"u8.ToArray(), Reason.Move)
             .RequireValue(keys.Stage, moving, Reason.Move).Put(keys.Stage, finished, Reason.Move)

@@ -9,7 +9,7 @@ internal sealed class MovesCommand : ShellCommand
 
     public override string Name => "moves";
 
-    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--all]";
+    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--spares] [--all]";
 
     public override string Summary => "Shows the moves of grain storages from other providers, and finishes them.";
 
@@ -17,11 +17,13 @@ internal sealed class MovesCommand : ShellCommand
         moves                  storage= service= stage= copy= and the last copy's counts, then its problems
         moves finish STORAGE   ends a move whose copy is complete
         moves kept STORAGE     lists N (default {DefaultLimit}) kept rows without a known grain; --all adds the spares
-        moves discard STORAGE  deletes the spare rows; with --all, also those without a known grain
+        moves discard STORAGE  deletes the kept rows: --spares those with a known grain, --all all of them. Even a spare can
+                               be the only copy of a state that a grain makes itself, or whose class is not in this build.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("service", TakesValue: true), new("limit", TakesValue: true), new("all", TakesValue: false)];
+        [new("service", TakesValue: true), new("limit", TakesValue: true), new("spares", TakesValue: false),
+            new("all", TakesValue: false)];
 
     public override IReadOnlyList<string> Verbs { get; } = ["finish", "kept", "discard"];
 
@@ -49,7 +51,7 @@ internal sealed class MovesCommand : ShellCommand
             : $"several services move a storage {arguments[1].Quoted}; name one with --service");
         await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
             : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
-            : DiscardAsync(context, one, arguments.Has("all"), cancellationToken));
+            : DiscardAsync(context, one, arguments, cancellationToken));
     }
 
     private static bool Means(Word word, string part) =>
@@ -111,8 +113,13 @@ internal sealed class MovesCommand : ShellCommand
         static string Owner(bool isSpare) => isSpare ? "known" : "unknown";
     }
 
-    private static async Task DiscardAsync(ShellContext context, MoveRows move, bool all, CancellationToken token)
+    private static async Task DiscardAsync(
+        ShellContext context, MoveRows move, CommandArguments arguments, CancellationToken token)
     {
+        bool all = arguments.Has("all");
+        if (!all && !arguments.Has("spares"))
+            throw new ShellException("BadArgument", "a grain that has not read its kept row yet would begin empty, even if "
+                + "the row is a spare; add --spares or --all if no such grain matters");
         if (await move.ReadStageAsync(token) != MoveStage.Finished)
             throw new AdministrationRefusedException("The move has not finished; finish it before you discard rows.");
         long count = await move.Kept.DiscardAsync(row => all || row.IsSpare, token);

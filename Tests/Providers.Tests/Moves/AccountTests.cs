@@ -107,6 +107,32 @@ public sealed class AccountTests
         Assert.Contains("AddOrleansRaftGrainStorage(\"news\")", $"{refusal}");
     }
 
+    [RedisFact]
+    public async Task A_storage_that_was_added_after_the_move_keeps_it_from_finishing()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo =>
+        {
+            other.AddRemindersTo(silo);
+            other.AddTo(silo.MoveIntoOrleansRaft(), "Default");
+        });
+        await AssertRefusedAsync(cluster, other.Source, "was added after the move");
+    }
+
+    [RedisFact]
+    public async Task A_copy_that_stops_undoes_an_earlier_complete_one_and_shows_why()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => Move(silo, other));
+        Assert.True((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
+        IAsyncEnumerable<GrainId> broken = AsyncEnumerable.Range(0, 1).Select(GrainId (_) => throw new IOException("unplugged"));
+        await Assert.ThrowsAsync<IOException>(() => cluster.Move.CopyInAsync(StateSource.Grains(broken)));
+        Assert.Matches("copy=incomplete.*\n  problem=.*unplugged", await cluster.RunAsync("moves"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
+    }
+
     private static void Move(ISiloBuilder silo, OtherStorage other, bool binary = false)
     {
         other.AddTo(silo, "Default", binary);

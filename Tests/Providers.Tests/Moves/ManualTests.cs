@@ -46,8 +46,11 @@ public sealed class ManualTests : IAsyncLifetime
         using var limit = new CancellationTokenSource(Wait.Deadline);
         T result = default!;
         await Wait.UntilAsync(async () => await Record.ExceptionAsync(async () => result = await call()) is not { } failure
-            || (limit.IsCancellationRequested ? throw failure : false));
+            || (limit.IsCancellationRequested || IsRefusal(failure) ? throw failure : false));
         return result;
+
+        static bool IsRefusal(Exception failure) =>
+            failure.GetBaseException() is InvalidDataException or ArgumentException || failure.Message.Contains("Nothing was written");
     }
 
     private async Task FollowAsync(Func<Task<OtherStorage>> start, bool binary, int seed, bool leavesClustering = false)

@@ -42,7 +42,7 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
     {
         PostgresServer server = await PostgresServer.StartAsync();
         string connection = $"{server.ConnectionString()};Pooling=true;Maximum Pool Size=8";
-        await server.ExecuteAsync(Script("PostgreSQL.sql"));
+        await server.ExecuteAsync(Script("PostgreSQL", "Main", "Persistence", "Reminders"));
         return await ConnectAsync(connection, server);
     }
 
@@ -61,7 +61,8 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
         var database = new MySqlDataSource(connection);
         // The delimiter is a matter of MySQL's own client. The server needs none.
         await using DbCommand command = database.CreateCommand(
-            Script("MySQL.sql").Replace("DELIMITER $$", "").Replace("DELIMITER ;", "").Replace("$$", ";"));
+            Script("MySQL", "Main", "Persistence")
+                .Replace("DELIMITER $$", "").Replace("DELIMITER ;", "").Replace("$$", ";"));
         await command.ExecuteNonQueryAsync();
         return OfAdoNet("MySql.Data.MySqlConnector", connection, database, server);
     }
@@ -137,9 +138,18 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
             [database, .. server])
         { Connection = connection };
 
-    private static string Script(string name)
+    /// <summary>
+    /// Orleans' packages lack its SQL scripts. If <c>ORLEANS_SOURCE</c> names a checkout of Orleans, they are taken from
+    /// there. Otherwise a short script with the same table of states stands in.
+    /// </summary>
+    private static string Script(string database, params string[] parts)
     {
-        using var script = new StreamReader(typeof(OtherStorage).Assembly.GetManifestResourceStream(name)!);
+        if (Environment.GetEnvironmentVariable("ORLEANS_SOURCE") is { Length: > 0 } source)
+        {
+            return string.Join('\n', parts.Select(part => File.ReadAllText(Directory.EnumerateFiles(
+                Path.Combine(source, "src", "AdoNet"), $"{database}-{part}.sql", SearchOption.AllDirectories).Single())));
+        }
+        using var script = new StreamReader(typeof(OtherStorage).Assembly.GetManifestResourceStream($"{database}.sql")!);
         return script.ReadToEnd();
     }
 }

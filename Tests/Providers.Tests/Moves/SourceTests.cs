@@ -54,6 +54,7 @@ public sealed class SourceTests
             await model.ChangeAsync(cluster.Grains, random.GetItems(notes, notes.Length / 4), random);
             await model.CheckAsync(cluster.Grains, seed);
             await model.ChangeAsync(cluster.Grains, notes, random);
+            Assert.StartsWith("ERR BadArgument", await cluster.RunAsync("moves discard Default"));
             Assert.Matches(@"^discarded=[1-9]", await cluster.RunAsync("moves discard Default --all"));
             Assert.Equal("(0 rows)", await cluster.RunAsync("moves kept Default --all"));
             await model.CheckAsync(cluster.Grains, seed);
