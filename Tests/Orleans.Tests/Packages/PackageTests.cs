@@ -85,7 +85,9 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         XElement[] orleans = [.. PackageFiles().SelectMany(file => MetadataOf(file)["dependency"])
             .Where(needed => needed.Attribute("id")!.Value.StartsWith("Microsoft.Orleans", StringComparison.Ordinal))];
         Assert.NotEmpty(orleans);
-        Assert.All(orleans, needed => Assert.EndsWith(" 11.0.0)", needed.Attribute("version")!.Value));
+        // An alpha is needed in exactly its tested version.
+        Assert.All(orleans, needed =>
+            Assert.Matches(@"^\[[0-9.]+(-alpha\.\d+\]|, 11\.0\.0\))$", needed.Attribute("version")!.Value));
     }
 
     [Fact]
