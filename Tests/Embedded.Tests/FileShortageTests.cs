@@ -23,12 +23,15 @@ public sealed class FileShortageTests : IDisposable
         start.Environment["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "2";
         start.Environment["DOTNET_ThreadPool_ForceMaxWorkerThreads"] = "2";
         start.Environment["DOTNET_ThreadPool_ThreadsToKeepAlive"] = "2";
+        // Precompiled code loads an assembly only in the branch that needs it, and then could not open its file.
+        start.Environment["DOTNET_ReadyToRun_ExcludeList"] = string.Join(';',
+            Directory.EnumerateFiles(AppContext.BaseDirectory, "Orleans.Raft.*.dll").Select(Path.GetFileNameWithoutExtension));
         using var store = ShellProcess.Start(start, logFile: null);
         string value = new('x', 900_000);
         int keys = 0;
         // The runtime loads what it needs for writes, checkpoints and errors.
         while (keys < 50) Assert.Equal("OK", await PutAsync());
-        Assert.StartsWith("ERR", await AskAsync("split \"\""));
+        Assert.StartsWith("ERR", await AskAsync("put \"\" x"));
 
         await LimitAsync(store, "3:");
         // The log's next segment and RocksDB's next file are both needed within so many bytes.

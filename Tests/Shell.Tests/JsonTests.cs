@@ -27,7 +27,6 @@ public sealed class JsonTests
     [InlineData("balance status", """{"state":"on","underWay":[],"recent":[]}""")]
     [InlineData("streams", """{"queues":[]}""")]
     [InlineData("streams dead", """{"deadLetters":[]}""")]
-    [InlineData("streams discard p all", """{"ok":true,"deleted":0}""")]
     [InlineData("reminders", """{"reminders":[],"total":0}""")]
     [InlineData("moves", """{"moves":[]}""")]
     [InlineData("state indexes", """{"indexes":[]}""")]

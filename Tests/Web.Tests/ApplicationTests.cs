@@ -179,6 +179,8 @@ public sealed class ApplicationTests(Application application) : IClassFixture<Ap
         const string Finish = "POST /raft/v1/actions/finish-move", Body = """{"storage":"Default","service":"elsewhere"}""";
         Assert.Equal(409, (await Api.SendAsync(Finish, Body)).Status);
         await store.PutAsync(move.ComparedKey, "1"u8.ToArray());
+        Assert.Equal(409, (await Api.SendAsync(Finish, Body)).Status);
+        await move.WriteAccountAsync(new("complete", DateTimeOffset.UnixEpoch, [], []), default);
         Assert.Equal(200, (await Api.SendAsync(Finish, Body)).Status);
         Assert.Equal(MoveStage.Finished, await move.ReadStageAsync(default));
     }

@@ -74,6 +74,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         {
             Assert.Equal("old", await TextAsync(_moving));
             await _stages.NoteComparedAsync(isComplete: true, default);
+            await _stages.Rows.WriteAccountAsync(new("complete", DateTimeOffset.UnixEpoch, [], []), default);
             Assert.True(await _stages.Rows.TryFinishAsync(default));
             IGrainStorage alone = StorageOf(_name);
             await ChangeAsync(alone, await ReadAsync(alone), null);
