@@ -20,15 +20,12 @@ internal sealed partial class KvGrain(
     private const int MaxPageRows = 10_000;
     private const int MaxPageBytes = 1 << 20;
 
-    /// <summary>What a call costs beside its keys and values, and what each condition and write costs.</summary>
-    private const int CallBytes = 512, ItemBytes = 128;
-
     private const string Answered = nameof(GroupReplyStatus.Answered);
 
     public Task Put(byte[] key, byte[] value, KvFamily family) =>
         GuardAsync(SizeOf(key, value), () => store.Client.PutAsync(key, value, (ColumnFamily)family));
 
-    public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => GuardAsync(async () =>
+    public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => ReadAsync(async () =>
     {
         using CallMemory.Share share = Reserve(SizeOf(key));
         var options = new ReadOptions((ColumnFamily)family, (Consistency)consistency);
@@ -44,7 +41,7 @@ internal sealed partial class KvGrain(
         GuardAsync(SizeOf(key, suffix), () => store.Client.AppendAsync(key, suffix, (ColumnFamily)family));
 
     public Task<KvCompareAndSetResult> CompareAndSet(byte[] key, byte[]? expected, byte[]? replacement,
-        KvFamily family) => GuardAsync(async () =>
+        KvFamily family) => ReadAsync(async () =>
     {
         using CallMemory.Share share = Reserve(SizeOf(key, expected, replacement));
         CompareAndSetResult result =
@@ -61,7 +58,7 @@ internal sealed partial class KvGrain(
             : store.Client.BatchAsync(
                 [.. writes.Select(w => new WriteOperation(w.Key, w.Value, (ColumnFamily)w.Family))]));
 
-    public Task<KvPage> Scan(KvScan scan) => GuardAsync(async () =>
+    public Task<KvPage> Scan(KvScan scan) => ReadAsync(async () =>
     {
         if (scan is null) throw new KeyValueArgumentException("BadArgument", "The scan is null; it must name a range.");
         if (scan.PageRows is < 1 or > MaxPageRows)
@@ -101,27 +98,6 @@ internal sealed partial class KvGrain(
         ? new KeyRange(range.Start, range.End)
         : throw new KeyValueArgumentException("BadArgument",
             "The range, or one of its bounds, is null; nothing was changed. Pass an empty array for an open bound.");
-
-    private static long SizeOf(byte[]? key, byte[]? value = null, byte[]? other = null) =>
-        ItemBytes + (key?.LongLength ?? 0) + (value?.LongLength ?? 0) + (other?.LongLength ?? 0);
-
-    /// <summary>Adds a part of a read's result to the call's memory.</summary>
-    /// <exception cref="UnavailableException">The result is large, and the silo has no memory for it.</exception>
-    private void CountResult(CallMemory.Share share, long bytes)
-    {
-        if (!share.TryGrow(bytes) || (share.Bytes > CallMemory.SmallBytes && gateway is { HasTooManyReplies: true }))
-            throw new UnavailableException(CallMemory.WhyRefused);
-    }
-
-    /// <exception cref="UnavailableException">The silo's memory for calls is in use.</exception>
-    private CallMemory.Share Reserve(long bytes) =>
-        TryReserve(bytes) ?? throw new UnavailableException(CallMemory.WhyRefused);
-
-    private CallMemory.Share? TryReserve(long bytes)
-    {
-        gateway?.NoteStarted(CallBytes + bytes);
-        return store.Memory.TryTake(CallBytes + bytes);
-    }
 
     /// <summary>
     /// Converts the store's exceptions to <c>KvGrainException</c>, which every Orleans client can deserialize.

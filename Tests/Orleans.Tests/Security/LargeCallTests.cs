@@ -69,6 +69,17 @@ public sealed class LargeCallTests : IDisposable
     }
 
     [Fact]
+    public void A_reply_counts_from_the_grain_until_the_client_has_taken_it()
+    {
+        for (int i = 0; i < 2; i++) _load.NoteAnswered(Value.Length);
+        Assert.True(_load.HasTooManyReplies);
+        _load.AddUnsent(Value.Length);
+        Assert.True(_load.HasTooManyReplies);
+        _load.AddUnsent(-Value.Length);
+        Assert.False(_load.HasTooManyReplies);
+    }
+
+    [Fact]
     public void No_body_crashes_or_hangs_the_count_of_its_fields()
     {
         using var watch = new HangWatch(hanging => Environment.FailFast($"Input {hanging.Number} does not end."));
@@ -148,15 +159,21 @@ public sealed class LargeCallTests : IDisposable
         Assert.Equal(["BatchTooLarge"], await CodesAsync(2, _ => kv.Batch(tiny)));
         Assert.Equal(["BatchTooLarge"], await CodesAsync(1, _ => kv.Put([1], new byte[90 << 20])));
         string[] overload = ["", "Unavailable", "OutcomeUnknown"];
-        Assert.Empty((await CodesAsync(400, n => kv.Put([(byte)(n % 4)], Value))).Except(overload));
+        await RequireOnlyAsync(overload, 400, n => kv.Put([(byte)(n % 4)], Value));
         await client.Get<IKeyValueStore>().PutAsync(new byte[] { 1 }, Value);
         byte[][] same = [.. Enumerable.Repeat<byte[]>([1], 500)];
-        Assert.Empty((await CodesAsync(4, _ => kv.ReadMany(same))).Except(["BatchTooLarge", "Unavailable"]));
-        Assert.Empty((await CodesAsync(400, _ => kv.Get([1]))).Except(overload));
+        await RequireOnlyAsync(["BatchTooLarge", "Unavailable"], 4, _ => kv.ReadMany(same));
+        await RequireOnlyAsync(overload, 400, _ => kv.Get([1]));
         Assert.Equal(Value.Length, (await client.Get<IKeyValueStore>().ReadAsync(new byte[] { 1 }))!.Value.Length);
         await client.StopAsync();
         Assert.Equal(0, await silo.TerminateAsync());
         Assert.DoesNotContain("OutOfMemory", File.ReadAllText(log));
+    }
+
+    private static async Task RequireOnlyAsync(string[] codes, int count, Func<int, Task> call)
+    {
+        string[] others = [.. (await CodesAsync(count, call)).Except(codes)];
+        Assert.True(others is [], string.Join('\n', others));
     }
 
     /// <returns>The different error codes, with an empty one for success.</returns>
