@@ -16,6 +16,9 @@ public sealed class FrameWriter
     /// <summary>A larger buffer shrinks after this many frames that filled less than a quarter of it.</summary>
     internal const int FramesUntilShrunk = 64;
 
+    /// <summary>A buffer above this size is used for one frame only, because a node has two buffers for each peer.</summary>
+    internal const int MostKeptBytes = 2 << 20;
+
     private byte[] _buffer = new byte[1_024];
     private int _framesInWindow;
     private int _longestInWindow;
@@ -75,7 +78,8 @@ public sealed class FrameWriter
 
     private void ShrinkIfIdle()
     {
-        _longestInWindow = Math.Max(_longestInWindow, Length);
+        if (_buffer.Length > MostKeptBytes) _buffer = new byte[KeptBytes];
+        else _longestInWindow = Math.Max(_longestInWindow, Length);
         if (++_framesInWindow < FramesUntilShrunk) return;
         if (_buffer.Length > KeptBytes && _longestInWindow < _buffer.Length / 4)
             _buffer = new byte[Math.Max(KeptBytes, _longestInWindow * 2)];
@@ -263,8 +267,9 @@ public sealed class FrameWriter
     private Span<byte> Reserve(int bytes)
     {
         int end = checked(Length + bytes);
+        // The margin keeps the small message after a large one from doubling the buffer.
         if (end > _buffer.Length)
-            Array.Resize(ref _buffer, (int)Math.Max(end, Math.Min(_buffer.Length * 2L, Array.MaxLength)));
+            Array.Resize(ref _buffer, (int)Math.Min(Math.Max(end * 9L / 8, _buffer.Length * 2L), Array.MaxLength));
         Span<byte> span = _buffer.AsSpan(Length, bytes);
         Length = end;
         return span;

@@ -128,7 +128,8 @@ internal sealed class LogBuffer(uint seed)
         int needed = checked(_length + count);
         if (needed > _bytes.Length)
         {
-            long wanted = Math.Max((long)needed + LogFormat.PageBytes, _bytes.Length * 2L);
+            // The margin keeps a batch that is only a little longer than the last from doubling the buffer.
+            long wanted = Math.Max((needed * 9L / 8) + LogFormat.PageBytes, _bytes.Length * 2L);
             byte[] larger = NewArray((int)Math.Min(Array.MaxLength, wanted));
             _bytes.AsSpan(0, _length).CopyTo(larger);
             _bytes = larger;

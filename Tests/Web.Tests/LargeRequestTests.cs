@@ -84,10 +84,14 @@ public sealed class LargeRequestTests(EmbeddedSite site) : IClassFixture<Embedde
             string transaction = $$"""
                 {"writes":[{{string.Join(',', "abcd".Select(key => $$"""{"key":"{{key}}","value":"{{Large}}"}"""))}}]}
                 """;
-            await FloodAsync(api, 12, "POST /v1/txn", EmptyWrites(2_500_000), status: 400);
-            await FloodAsync(api, 60, "POST /v1/txn", transaction, status: 200);
-            await FloodAsync(api, 100, "GET /v1/scan", null, status: 200);
-            await FloodAsync(api, 300, "GET /v1/kv/a", null, status: 200);
+            Exception? failure = await Record.ExceptionAsync(async () =>
+            {
+                await FloodAsync(api, 12, "POST /v1/txn", EmptyWrites(2_500_000), status: 400);
+                await FloodAsync(api, 60, "POST /v1/txn", transaction, status: 200);
+                await FloodAsync(api, 100, "GET /v1/scan", null, status: 200);
+                await FloodAsync(api, 300, "GET /v1/kv/a", null, status: 200);
+            });
+            Assert.True(failure is null, $"{failure}\nThe program runs: {embedded.IsRunning}. Its log:\n{embedded.Errors}");
         }
         Assert.DoesNotContain("OutOfMemory", File.ReadAllText(Path.Combine(directory, "log")));
         Directory.Delete(directory, recursive: true);

@@ -238,10 +238,13 @@ public sealed class CodecTests
         var address = new MessageAddress(new GroupId(1), R(1), R(2));
         Write(8 << 20);
         Assert.InRange(writer.CapacityBytes, 8 << 20, 17 << 20);
+        Write(10);
+        Assert.Equal(FrameWriter.KeptBytes, writer.CapacityBytes);
+        Write(3 << 19);
         // The writer keeps its large buffer as long as one in every FramesUntilShrunk frames is large.
         byte[] kept = Buffer();
         for (int i = 0; i < 5 * FrameWriter.FramesUntilShrunk; i++)
-            Write(i % FrameWriter.FramesUntilShrunk == 0 ? 5 << 20 : 10);
+            Write(i % FrameWriter.FramesUntilShrunk == 0 ? 1 << 20 : 10);
         Assert.Same(kept, Buffer());
         for (int i = 0; i < 2 * FrameWriter.FramesUntilShrunk; i++) Write(100_000);
         Assert.InRange(writer.CapacityBytes, 100_000, 300_000);
