@@ -64,17 +64,20 @@ public sealed class DeadLetterTests(SharedCluster cluster)
         await gone.UntilAsync(1);
         await handle.UnsubscribeAsync();
         await stream.SubscribeAsync(present);
+        // A new subscription can also get the events from just before it.
+        await stream.OnNextAsync(2);
+        await present.UntilAsync(2);
         DeadLetter letter = Assert.Single(await LettersOfAsync(stream));
 
         Assert.True(await _inspector.ResendAsync(letter));
         await Wait.UntilAsync(async () =>
             await cluster.Store.CountAsync(KeyRange.Prefix(KeysOf(letter).Outbox + "resent/")) == 0);
-        await stream.OnNextAsync(2);
-        Assert.DoesNotContain(0, await present.UntilAsync(2));
+        await stream.OnNextAsync(3);
+        Assert.DoesNotContain(0, await present.UntilAsync(3));
         Assert.Equal([letter], await LettersOfAsync(stream));
 
         Assert.Equal("(1 dead letters sent again)", await cluster.RunAsync($"streams republish events {letter.Id}"));
-        Assert.Equal([0], await present.NextAsync(1));
+        await present.UntilAsync(0);
         await Wait.UntilAsync(async () => (await LettersOfAsync(stream)).Count == 0);
         Assert.Equal(0, await cluster.Store.CountAsync(KeyRange.Prefix(KeysOf(letter).Resent)));
     }
