@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Npgsql;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Seeds;
@@ -12,7 +13,7 @@ namespace Orleans.Raft.Client;
 /// <param name="Command">A command of the shell and its arguments; empty for the shell itself.</param>
 /// <param name="Security">The options for TLS and the token, as configuration.</param>
 internal sealed record KvRequest(IReadOnlyList<HostAddress> Gateways, string? Database, string ClusterId,
-    int ConnectWithinSeconds, bool NoColor, bool Verbose, IReadOnlyList<string> Command,
+    int ConnectWithinSeconds, int TimeoutSeconds, bool NoColor, bool Verbose, IReadOnlyList<string> Command,
     IReadOnlyList<KeyValuePair<string, string?>> Security);
 
 /// <summary>The command line of the <c>kv</c> tool.</summary>
@@ -21,7 +22,12 @@ internal sealed class KvArguments
     /// <summary>The environment variable with the database's connection string. Silos read the same one.</summary>
     public const string DatabaseVariable = "OrleansRaft__Database";
 
+    /// <summary>The environment variable with the default of <c>--timeout</c>.</summary>
+    public const string TimeoutVariable = "ORLEANS_RAFT_KV_TIMEOUT";
+
     public const string DefaultGateways = "127.0.0.1:30000,127.0.0.1:30001,127.0.0.1:30002";
+
+    private const int MostSeconds = 3600;
 
     private readonly Option<string> _gateways = new("--gateways") { Description =
         "The gateways of silos, comma-separated: hosts, each with its port unless that is 30000.",
@@ -32,8 +38,10 @@ internal sealed class KvArguments
             + $"{DatabaseVariable}, which is used if neither option is given." };
     private readonly Option<string> _clusterId = new("--cluster-id") { Description = "Name of the Orleans cluster.",
         DefaultValueFactory = _ => "orleans-raft" };
-    private readonly Option<int> _connectWithin = StrictCommandLine.Number("--connect-within", 60, 1, 3600,
+    private readonly Option<int> _connectWithin = StrictCommandLine.Number("--connect-within", 60, 1, MostSeconds,
         "The longest time that connecting may take, in seconds. Refused connections are retried for 5 s at most.");
+    private readonly Option<int> _timeout = StrictCommandLine.Number("--timeout", 5, 1, MostSeconds,
+        $"The longest time that one call to the store may take, in seconds. {TimeoutVariable} changes the default.");
     private readonly Option<bool> _noColor = new("--no-color") { Description = "No colours on a terminal." };
     private readonly Option<bool> _verbose = new("--verbose") { Description =
         "Log what Orleans' client does to standard error." };
@@ -54,7 +62,7 @@ internal sealed class KvArguments
         Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos. Options come before the "
             + "command.")
         {
-            _gateways, _database, _clusterId, _connectWithin, _noColor, _verbose, _command,
+            _gateways, _database, _clusterId, _connectWithin, _timeout, _noColor, _verbose, _command,
         };
         foreach (Option option in _security.Options) Root.Options.Add(option);
         ProgramHelp.Extend(Root, () => HelpCommand.Overview(isEmbedded: false), "kv [options] [<command>...]");
@@ -91,8 +99,18 @@ internal sealed class KvArguments
             throw new ArgumentException("--gateways and --database are two ways to find the silos; give one of them.");
         if (!areGatewaysGiven) database ??= Environment.GetEnvironmentVariable(DatabaseVariable);
         return new KvRequest(ParseGateways(parsed.GetValue(_gateways)!), CheckDatabase(database), clusterId,
-            parsed.GetValue(_connectWithin), parsed.GetValue(_noColor), parsed.GetValue(_verbose),
+            parsed.GetValue(_connectWithin), ReadTimeout(parsed), parsed.GetValue(_noColor), parsed.GetValue(_verbose),
             parsed.GetValue(_command) ?? [], [.. _security.Read(parsed)]);
+    }
+
+    private int ReadTimeout(ParseResult parsed)
+    {
+        if (parsed.GetResult(_timeout) is { Implicit: false }
+            || Environment.GetEnvironmentVariable(TimeoutVariable) is not { Length: > 0 } text)
+            return parsed.GetValue(_timeout);
+        return int.TryParse(text, NumberStyles.None, null, out int seconds) && seconds is >= 1 and <= MostSeconds
+            ? seconds
+            : throw new ArgumentException($"{TimeoutVariable} is '{text}'; it must be 1 to {MostSeconds} seconds.");
     }
 
     /// <exception cref="ArgumentException">A gateway is invalid.</exception>

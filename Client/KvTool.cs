@@ -127,7 +127,8 @@ internal static class KvTool
                 cluster.ServiceId = request.ClusterId;
             });
             client.UseConnectionRetryFilter<Retries>();
-            client.AddOrleansRaftClient();
+            client.AddOrleansRaftClient(options =>
+                options.Client = options.Client with { Timeout = TimeSpan.FromSeconds(request.TimeoutSeconds) });
         });
         QuickStart.RemoveUnusedServices(builder.Services);
         return builder.Build();

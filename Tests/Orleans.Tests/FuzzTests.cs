@@ -313,7 +313,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         private KvOptionsTarget(KvArguments arguments)
             : base(arguments.Root, "--gateways 127.0.0.1:1 localhost:65535 [::1]:7", "--cluster-id a @b", "--no-color",
-                "--verbose", "--connect-within 1 60 3600")
+                "--verbose", "--connect-within 1 60 3600", "--timeout 1 5 3600")
         {
             _arguments = arguments;
             arguments.Root.SetAction(_ => 0);
@@ -345,6 +345,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
                 throw new FindingException($"the command is {string.Join('|', request.Command)}");
             said.Require("--cluster-id", request.ClusterId, "orleans-raft");
             said.Require("--connect-within", request.ConnectWithinSeconds, 60);
+            said.Require("--timeout", request.TimeoutSeconds, ChildRuntime.KvTimeoutSeconds);
             said.Require("--no-color", request.NoColor, false);
             said.Require("--verbose", request.Verbose, false);
             string gateways = said["--gateways"] ?? KvArguments.DefaultGateways;

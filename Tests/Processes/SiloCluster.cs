@@ -93,11 +93,15 @@ public sealed class SiloCluster : IDisposable
         }
         catch (TimeoutException late)
         {
-            IEnumerable<string> missing = _silos.Where(silo => !silo!.Ready.IsCompletedSuccessfully)
-                .Select(silo => silo!.Name);
+            string[] missing = [.. _silos.Where(silo => !silo!.Ready.IsCompletedSuccessfully).Select(silo => silo!.Name)];
             throw new TimeoutException($"Not ready within {deadline.TotalSeconds:F0} s: "
-                + $"{string.Join(", ", missing)}; see the logs in {_directory}.", late);
+                + $"{string.Join(", ", missing)}; see the logs in {_directory}.{string.Concat(missing.Select(EndOfLog))}", late);
         }
+
+        // Most tests delete the folder.
+        string EndOfLog(string name) => Path.Combine(_directory, $"{name}.log") is var log && File.Exists(log)
+            ? $"\nThe end of {name}.log:\n{string.Join('\n', File.ReadLines(log).TakeLast(40))}"
+            : "";
     }
 
     /// <inheritdoc cref="SiloProcess.Ready"/>
