@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Client;
@@ -13,9 +14,9 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
         ArgumentNullException.ThrowIfNull(stateName);
         ArgumentException.ThrowIfNullOrWhiteSpace(provider);
         GrainType type = grains.GetGrain(typeof(TGrain), "any").GetGrainId().Type;
-        return PagesAsync(async (place, token) =>
+        return ProviderSpans.Query("ListStates", type.ToString()!, index: null, PagesAsync(async (place, token) =>
             await calls.List<TState>(type, stateName, provider, place, token) ?? throw NoStorage(provider),
-            after, cancellationToken);
+            after, cancellationToken));
     }
 
     public IStateIndex<TState> Index<TState>(string name)
@@ -71,9 +72,9 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             RunAsync(IndexQuery.Between(name, first, before, after), cancellationToken);
 
         private IAsyncEnumerable<StoredState<T>> RunAsync(IndexQuery query, CancellationToken cancellationToken) =>
-            QueryMessages.RunAsync(query, async (step, token) => await calls.Query<T>(step, token)
-                ?? throw new InvalidOperationException(
+            ProviderSpans.Query("QueryStates", typeof(T).Name, name, QueryMessages.RunAsync(query,
+                async (step, token) => await calls.Query<T>(step, token) ?? throw new InvalidOperationException(
                     $"The class {typeof(T)} has no index '{name}'. Add it to the silos with AddStateIndex."),
-                cancellationToken);
+                cancellationToken));
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
+using Orleans.Dashboard;
 using Orleans.GrainDirectory;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -15,7 +16,7 @@ namespace Orleans.Raft.Grains;
 /// which then deactivates itself.
 /// </summary>
 [StoreGrain("raftpeer")]
-[Reentrant, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
+[Reentrant, NoProfiling, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger<RaftPeerGrain> logger)
     : Grain, IRaftPeerGrain, IIncomingGrainCallFilter
 {
@@ -148,7 +149,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
 
 internal static partial class PeerLog
 {
-    [LoggerMessage(60, LogLevel.Information, "{Peer}: activation with incarnation {Incarnation} ends: {Code} {Why}")]
+    [LoggerMessage(60, LogLevel.Debug, "{Peer}: activation with incarnation {Incarnation} ends: {Code} {Why}")]
     public static partial void Deactivated(ILogger logger, string peer, ulong incarnation, DeactivationReasonCode code,
         string why);
 }

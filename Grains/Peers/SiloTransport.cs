@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
+using Orleans.Dashboard;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -10,7 +11,7 @@ namespace Orleans.Raft.Grains;
 /// Receives frames and queries from other silos. Passes each frame to the addressed node, which posts the frame's
 /// messages to its replicas' inboxes.
 /// </summary>
-[Reentrant]
+[Reentrant, NoProfiling]
 internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggerFactory,
     SiloNodes nodes, SiloRoutes routes, Departures departures, OldSiloGuard guard)
     : GrainService(id, silo, loggerFactory), ISiloTransport, IIncomingGrainCallFilter

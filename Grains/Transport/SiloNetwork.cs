@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Core;
@@ -72,6 +73,7 @@ internal sealed class SiloNetwork(
 
     private async ValueTask DeliverAsync(NodeName to, SiloAddress address, ReadOnlyMemory<byte> bytes)
     {
+        using Activity? hidden = OwnTraffic.Hide();
         var frame = PooledFrame.CopyOf(bytes.Span);
         RemoteSilo silo = SiloAt(address);
         bool waits = !silo.Window.TryPass(bytes.Length);
@@ -109,7 +111,7 @@ internal sealed class SiloNetwork(
 
 internal static partial class NetworkLog
 {
-    [LoggerMessage(70, LogLevel.Debug, "A frame of {Bytes} bytes to {Node} is lost: {Why}")]
+    [LoggerMessage(70, LogLevel.Trace, "A frame of {Bytes} bytes to {Node} is lost: {Why}")]
     public static partial void Lost(ILogger logger, NodeName node, int bytes, string why);
 
     [LoggerMessage(69, LogLevel.Error, "{Node} could not process a frame")]

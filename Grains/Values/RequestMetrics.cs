@@ -15,8 +15,14 @@ internal static class RequestMetrics
     private static readonly ActivitySource s_source = new(StoreMetrics.Name);
     private static readonly Meter s_meter = new(StoreMetrics.Name);
 
-    private static readonly Histogram<double> s_seconds =
-        s_meter.CreateHistogram<double>("raft.request_duration_seconds", "s");
+    /// <summary>From a read in memory to a call that reaches its deadline, in seconds.</summary>
+    public static readonly InstrumentAdvice<double> Bounds = new()
+    {
+        HistogramBucketBoundaries = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+    };
+
+    private static readonly Histogram<double> s_seconds = s_meter.CreateHistogram("raft.request_duration_seconds", "s",
+        "How long a silo took for a client's request, or for a read or write of a grain's state.", tags: null, Bounds);
 
     public static bool AreOn => s_seconds.Enabled || s_source.HasListeners();
 
@@ -27,11 +33,11 @@ internal static class RequestMetrics
     {
         measured.Activity?.SetTag("outcome", outcome);
         measured.Activity?.Dispose();
-        if (measured.Start == 0) return;
-        s_seconds.Record(Stopwatch.GetElapsedTime(measured.Start).TotalSeconds,
-            new KeyValuePair<string, object?>("operation", measured.Operation),
-            new KeyValuePair<string, object?>("outcome", outcome));
+        if (measured.Start != 0) Record(measured.Operation, outcome, Stopwatch.GetElapsedTime(measured.Start).TotalSeconds);
     }
+
+    internal static void Record(string operation, string outcome, double seconds) =>
+        s_seconds.Record(seconds, new("operation", operation), new("outcome", outcome));
 }
 
 /// <summary>One request that is under way.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -78,6 +79,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: $"{node} is not up");
         IRaftPeerGrain peer = _peers.GetOrAdd(new PeerKey(group, node), static (key, grains) =>
             grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains);
+        using Activity? hidden = OwnTraffic.Hide();
         OldSiloGuard.Introduce(request.Batch.Span);
         Task<GroupReplyMessage> call = nodes.Network.AskLeaving(node, group, request)
             ?? peer.Execute((byte)request.Kind, Payload.Of(request.Batch));

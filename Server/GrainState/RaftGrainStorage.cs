@@ -19,42 +19,29 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task ReadStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
-    {
-        var state = new StateRecord(grainId, stateName);
-        OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
-        // Loading gives a missing transactional state a row.
-        if (owned is not null) await states.AdoptAsync<T>(state, cancellationToken);
-        StoredRecord? record = owned is not null
-            ? await owned.Owner.LoadAsync(cancellationToken)
-            : await states.ReadAsync(state, cancellationToken);
-        if (record is null && owned is null && await states.AdoptAsync<T>(state, cancellationToken))
-            record = await states.ReadAsync(state, cancellationToken);
-        T value = record?.Value is { } bytes
-            ? await state.DeserializeAsync<T>(bytes, states.Options, cancellationToken) ?? Create<T>()
-            : Create<T>();
-        Replace(state, grainState, value);
-        grainState.ETag = record?.Version.ETag;
-        grainState.RecordExists = record?.Value is not null;
-        owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
-    }
+    public Task ReadStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
+        StateTelemetry.IsOn
+            ? MeasureAsync(StateTelemetry.Read, ReadAsync, new(grainId, stateName), grainState, cancellationToken)
+            : ReadAsync(new(grainId, stateName), grainState, cancellationToken);
 
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
     public Task WriteStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
-        Kind<T>.LastSequenceId is null
-            ? ChangeAsync(new StateRecord(grainId, stateName), grainState, clears: false, cancellationToken)
-            : WriteTransactionalAsync(new StateRecord(grainId, stateName), grainState, cancellationToken);
+        StateTelemetry.IsOn
+            ? MeasureAsync(StateTelemetry.Write, WriteAsync, new(grainId, stateName), grainState, cancellationToken)
+            : WriteAsync(new(grainId, stateName), grainState, cancellationToken);
 
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
     public Task ClearStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken) =>
-        ChangeAsync(new StateRecord(grainId, stateName), grainState, clears: true, cancellationToken);
+        StateTelemetry.IsOn
+            ? MeasureAsync(StateTelemetry.Clear, ClearAsync, new(grainId, stateName), grainState, cancellationToken)
+            : ClearAsync(new(grainId, stateName), grainState, cancellationToken);
 
     /// <inheritdoc cref="RaftTransactionalStorageFactory.TryDeleteAsync"/>
     public async Task<bool> TryDeleteTransactionalAsync<T>(StateRecord state, CancellationToken token)
@@ -69,10 +56,44 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     public IOutbox? OutboxOf(GrainId grain) =>
         outboxes is not null && contexts.GrainContext?.GrainId == grain ? outboxes.Current : null;
 
+    /// <summary>A method of its own, so that a call that is not measured allocates no closure.</summary>
+    private Task MeasureAsync<T>(string operation, Func<StateRecord, IGrainState<T>, CancellationToken, Task> call,
+        StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
+        StateTelemetry.MeasureAsync(operation, state, states.Runtime.Time, () => call(state, grainState, token));
+
+    private async Task ReadAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
+    {
+        OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
+        // Loading gives a missing transactional state a row.
+        if (owned is not null) await states.AdoptAsync<T>(state, token);
+        StoredRecord? record = owned is not null
+            ? await owned.Owner.LoadAsync(token)
+            : await states.ReadAsync(state, token);
+        if (record is null && owned is null && await states.AdoptAsync<T>(state, token))
+            record = await states.ReadAsync(state, token);
+        StateTelemetry.NoteSize(StateTelemetry.Read, state, record?.Value);
+        T value = record?.Value is { } bytes
+            ? await state.DeserializeAsync<T>(bytes, states.Options, token) ?? Create<T>()
+            : Create<T>();
+        Replace(state, grainState, value);
+        grainState.ETag = record?.Version.ETag;
+        grainState.RecordExists = record?.Value is not null;
+        owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
+    }
+
+    private Task WriteAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
+        Kind<T>.LastSequenceId is null
+            ? ChangeAsync(state, grainState, clears: false, token)
+            : WriteTransactionalAsync(state, grainState, token);
+
+    private Task ClearAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
+        ChangeAsync(state, grainState, clears: true, token);
+
     private async Task WriteTransactionalAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
         string? expected = grainState.ETag;
         ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, states.Options);
+        StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
         (OwnedState owned, long last) = (Own(grainState, state), Kind<T>.LastSequenceId!(grainState.State!));
         await states.Options.SaveNamesAsync(token);
         RecordWrite write = await owned.WriteAsync(bytes, RecordVersion.Parse(expected), last, token);
@@ -103,6 +124,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, CancellationToken token)
     {
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
+        StateTelemetry.NoteSize(StateTelemetry.Write, state, change.Value);
         string? expected = grainState.ETag;
         if (events?.Accept(change.Value, change.Facts.Claims) == false)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Raft.Extensions;
@@ -60,8 +61,12 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
 
     private async Task<T?> AskAsync<T>(Func<SiloStateCalls, Task<T?>> here, Func<IStatesGrain, Task<T?>> elsewhere)
     {
+        // The client has the call's one span, so the reads here must not add theirs.
+        Activity? caller = Activity.Current;
+        Activity.Current = null;
         // The work leaves the grain's one thread free for other clients.
         if (Calls is { } calls && await ProviderRuntime.System.Start(() => here(calls)) is { } own) return own;
+        Activity.Current = caller;
         if (this.GetPrimaryKeyString().Contains('@')) return default;
         foreach (ClusterMember silo in membership.CurrentSnapshot.Members.Values)
         {

@@ -18,7 +18,7 @@ internal sealed class RaftTransactionalStorageFactory(RecordStore records, Grain
     {
         byte[] key = keys.Of(state.Grain, state.Name);
         var owner = new StateOwner(new FixedRow(records, key), death, state, activation);
-        return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer);
+        return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer, records.Runtime.Time);
     }
 
     /// <summary>Empties a state unless a transaction needs it. The row stays, and with it the fence.</summary>
@@ -32,17 +32,38 @@ internal sealed class RaftTransactionalStorageFactory(RecordStore records, Grain
 }
 
 /// <summary>Keeps a committed state and its prepared successors in one record, so each step is atomic.</summary>
-internal sealed class RaftTransactionalStorage<TState>(
-    StateOwner owner, StateRecord state, byte[] key, OrleansRaftStateOptions options, Serializer serializer)
+internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRecord state, byte[] key,
+    OrleansRaftStateOptions options, Serializer serializer, TimeProvider time)
     : ITransactionalStateStorage<TState> where TState : class, new()
 {
     // Invariant: _record is what the store held at _version. A failed write changes neither.
     private TransactionalRecord _record = TransactionalRecord.Empty;
     private RecordVersion _version;
 
-    public async Task<TransactionalStorageLoadResponse<TState>> Load()
+    public Task<TransactionalStorageLoadResponse<TState>> Load() =>
+        StateTelemetry.IsOn ? MeasureAsync(StateTelemetry.Read, LoadAsync) : LoadAsync();
+
+    public Task<string> Store(string? expectedETag, TransactionalStateMetaData metadata,
+        List<PendingTransactionState<TState>>? statesToPrepare, long? commitUpTo, long? abortAfter) =>
+        StateTelemetry.IsOn
+            ? MeasureStoreAsync(expectedETag, metadata, statesToPrepare, commitUpTo, abortAfter)
+            : StoreAsync(expectedETag, metadata, statesToPrepare, commitUpTo, abortAfter);
+
+    private Task<string> MeasureStoreAsync(string? expectedETag, TransactionalStateMetaData metadata,
+        List<PendingTransactionState<TState>>? statesToPrepare, long? commitUpTo, long? abortAfter) => MeasureAsync(
+        StateTelemetry.Write, () => StoreAsync(expectedETag, metadata, statesToPrepare, commitUpTo, abortAfter));
+
+    private async Task<T> MeasureAsync<T>(string operation, Func<Task<T>> call)
+    {
+        T result = default!;
+        await StateTelemetry.MeasureAsync(operation, state, time, async () => result = await call());
+        return result;
+    }
+
+    private async Task<TransactionalStorageLoadResponse<TState>> LoadAsync()
     {
         StoredRecord stored = await owner.LoadAsync(CancellationToken.None);
+        StateTelemetry.NoteSize(StateTelemetry.Read, state, stored.Value);
         _record = stored.Value is { } bytes
             ? serializer.Deserialize<TransactionalRecord>(bytes) ?? throw RowFormat.Unreadable(key)
             : TransactionalRecord.Empty;
@@ -54,7 +75,7 @@ internal sealed class RaftTransactionalStorage<TState>(
             _record.Committed?.SequenceId ?? 0, _record.Metadata, pending);
     }
 
-    public async Task<string> Store(string? expectedETag, TransactionalStateMetaData metadata,
+    private async Task<string> StoreAsync(string? expectedETag, TransactionalStateMetaData metadata,
         List<PendingTransactionState<TState>>? statesToPrepare, long? commitUpTo, long? abortAfter)
     {
         if (RecordVersion.Parse(expectedETag) != _version) throw state.Conflict(_version.ETag, expectedETag);
@@ -63,6 +84,7 @@ internal sealed class RaftTransactionalStorage<TState>(
             (statesToPrepare ?? []).Where(pending => pending.SequenceId >= (commitUpTo ?? 0)).Select(Pack);
         TransactionalRecord next = _record.Apply(metadata, prepared, commitUpTo, abortAfter);
         (byte[] bytes, bool prepares) = (serializer.SerializeToArray(next), statesToPrepare is [_, ..]);
+        StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
         await options.SaveNamesAsync(CancellationToken.None);
         RecordWrite write = await owner.WriteAsync(bytes, _version, prepares, CancellationToken.None);
         string etag = state.ETagAfter(write, expectedETag)!;

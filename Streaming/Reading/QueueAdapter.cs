@@ -1,7 +1,9 @@
+using System.Diagnostics;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Streams;
 
@@ -50,8 +52,10 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
         if (token is not null)
             throw new ArgumentException("The store numbers events itself, so pass no token. Nothing was published.",
                 nameof(token));
-        if (publisher.Serialize(streamId, events, requestContext) is { Events.Length: > 0 } row)
-            await publisher.PublishAsync(row);
+        if (publisher.Serialize(streamId, events, requestContext) is not { Events.Length: > 0 } row) return;
+        Activity? span =
+            ProviderSpans.AreOn ? ProviderSpans.StartSend(Name, streamId.GetNamespace(), row.Events.Length) : null;
+        await ProviderSpans.EndWith(span, publisher.PublishAsync(row));
     }
 
     /// <remarks>An agent asks for its cache and then for its receiver, in one turn.</remarks>

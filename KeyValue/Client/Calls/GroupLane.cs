@@ -44,7 +44,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             _pumping = true;
         }
         // Start at the end of the scheduler's queue, so that callers about to run still get into the first batch.
-        _ = Task.Factory.StartNew(static lane => ((GroupLane)lane!).PumpAsync(), this, CancellationToken.None,
+        SharedWork.Start(static lane => ((GroupLane)lane!).PumpAsync(), this,
             TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
     }
 

@@ -3,9 +3,8 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The ordered append.</content>
 public sealed partial class KvClient
 {
-    /// <inheritdoc/>
-    public async Task<long> EnqueueAsync(
-        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+    private async Task<long> EnqueueCoreAsync(
+        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         byte[] last = QueueKeys.Last(prefix.Span);

@@ -3,9 +3,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Range deletes and counts: group by group, in key order.</content>
 public sealed partial class KvClient
 {
-    /// <inheritdoc/>
-    public async Task<long> CountAsync(
-        KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default)
+    private async Task<long> CountCoreAsync(KeyRange range, ReadOptions options, CancellationToken cancellationToken)
     {
         range = await PrepareRangeAsync("Counting", range, options.Family, cancellationToken);
         var position = new ScanPosition(range.Start.ToArray(), range.End.ToArray(), reverse: false);
@@ -21,9 +19,8 @@ public sealed partial class KvClient
         return count;
     }
 
-    /// <inheritdoc/>
-    public async Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    private async Task<long> DeleteRangeCoreAsync(
+        KeyRange range, ColumnFamily family, CancellationToken cancellationToken)
     {
         range = await PrepareRangeAsync("A range delete", range, family, cancellationToken);
         long count = 0;

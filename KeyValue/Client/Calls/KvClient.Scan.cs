@@ -6,9 +6,8 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Scans: page by page, group by group.</content>
 public sealed partial class KvClient
 {
-    public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-        ScanOptions options = default,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    private async IAsyncEnumerable<KeyValueEntry> ScanCoreAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+        ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (start, end) = (Copy(start), Copy(end));

@@ -18,9 +18,8 @@ public sealed partial class KvClient
     public Task FinishTransactionsAsync() =>
         Attempt.WithinAsync(_finisher.WhenIdleAsync(), false, FinishTimeout, _time);
 
-    /// <inheritdoc/>
-    public async Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
-        CancellationToken cancellationToken = default)
+    private async Task<VersionedValue?> ReadCoreAsync(
+        ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);
@@ -38,15 +37,6 @@ public sealed partial class KvClient
         if (answer.Status == AnswerStatus.NotFound) return null;
         Require(answer, AnswerStatus.Row);
         return new VersionedValue(answer.Content, answer.Version.Version, answer.Version.TimeLeft);
-    }
-
-    /// <inheritdoc/>
-    public Task<TransactionResult> CommitAsync(
-        StoreTransaction transaction, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(transaction);
-        return CommitAsync(
-            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve);
     }
 
     /// <inheritdoc/>

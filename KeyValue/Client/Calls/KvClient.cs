@@ -71,9 +71,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal TimeSpan Now => _time.GetElapsedTime(_startTimestamp);
 
-    public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
-        ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    private Task PutCoreAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family, CancellationToken cancellationToken)
     {
         // The most frequent call returns its operation's task directly, to avoid an async state machine.
         return _routes is { } routes
@@ -108,9 +107,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         }
     }
 
-    public async Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
-        ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    private async Task AppendCoreAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
+        ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (key, suffix) = (Copy(key), Copy(suffix));
@@ -125,8 +123,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         Require(answer, AnswerStatus.Ok);
     }
 
-    public async Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    private async Task DeleteCoreAsync(
+        ReadOnlyMemory<byte> key, ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);
@@ -135,9 +133,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         await Write(routes, deadline, key, Operation.Delete(family, key.Span), AnswerStatus.Ok, cancellationToken);
     }
 
-    public async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-        ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    private async Task<CompareAndSetResult> CompareAndSetCoreAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
+        ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) (key, expected, replacement) = (Copy(key), Copy(expected), Copy(replacement));
@@ -152,8 +149,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         return new CompareAndSetResult(Applied: true, Current: null);
     }
 
-    public async Task BatchAsync(IReadOnlyList<WriteOperation> operations,
-        CancellationToken cancellationToken = default)
+    private async Task BatchCoreAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null)
@@ -188,8 +184,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
             $"{FeatureLevel.Refusal("A batch over several groups")}; nothing was changed.");
     }
 
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
-        CancellationToken cancellationToken = default)
+    private async Task<ReadOnlyMemory<byte>?> GetCoreAsync(
+        ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
         if (_routes is null) key = Copy(key);

@@ -78,8 +78,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
                 return;
             }
         }
-        _ = Task.Factory.StartNew(() => PumpAsync(group), CancellationToken.None, TaskCreationOptions.DenyChildAttach,
-            client.Scheduler);
+        SharedWork.Start(_ => PumpAsync(group), this, TaskCreationOptions.DenyChildAttach, client.Scheduler);
     }
 
     private async Task PumpAsync(GroupId group)

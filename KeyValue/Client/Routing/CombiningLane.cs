@@ -30,7 +30,7 @@ internal sealed class CombiningLane(
             if (_pumping) return part.Task;
             _pumping = true;
         }
-        _ = Task.Factory.StartNew(static lane => ((CombiningLane)lane!).PumpAsync(), this, CancellationToken.None,
+        SharedWork.Start(static lane => ((CombiningLane)lane!).PumpAsync(), this,
             TaskCreationOptions.DenyChildAttach, scheduler);
         return part.Task;
     }

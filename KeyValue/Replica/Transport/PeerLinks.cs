@@ -40,7 +40,7 @@ internal sealed class PeerLinks(
     public void FlushSoon(TaskScheduler scheduler)
     {
         if (!_hasUnsent || Interlocked.Exchange(ref _flushIsScheduled, true)) return;
-        _ = Task.Factory.StartNew(static links => ((PeerLinks)links!).Flush(), this, CancellationToken.None,
+        SharedWork.Start(static links => ((PeerLinks)links!).Flush(), this,
             TaskCreationOptions.DenyChildAttach, scheduler);
     }
 

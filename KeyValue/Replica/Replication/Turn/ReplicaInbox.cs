@@ -107,6 +107,6 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         Interlocked.Add(ref _requestBytes, -request.Batch.Length);
     }
 
-    private void ScheduleTurn() => Task.Factory.StartNew(static replica => ((Replica)replica!).RunTurn(), replica,
-        CancellationToken.None, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, scheduler);
+    private void ScheduleTurn() => SharedWork.Start(static replica => ((Replica)replica!).RunTurn(), replica,
+        TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, scheduler);
 }

@@ -1,0 +1,67 @@
+using static Orleans.Raft.KeyValue.StoreSpans;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>The calls that add a span to their caller's trace.</content>
+public sealed partial class KvClient
+{
+    public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+        ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Put"), PutCoreAsync(key, value, family, cancellationToken));
+
+    public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
+        ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Append"), AppendCoreAsync(key, suffix, family, cancellationToken));
+
+    public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Delete"), DeleteCoreAsync(key, family, cancellationToken));
+
+    public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
+        ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default) => EndWith(
+        StartInTrace("CompareAndSet"), CompareAndSetCoreAsync(key, expected, replacement, family, cancellationToken));
+
+    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Batch"), BatchCoreAsync(operations, cancellationToken));
+
+    public Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+        CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Get"), GetCoreAsync(key, options, cancellationToken));
+
+    /// <inheritdoc/>
+    public Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+        CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Read"), ReadCoreAsync(key, options, cancellationToken));
+
+    /// <inheritdoc/>
+    public Task<TransactionResult> CommitAsync(
+        StoreTransaction transaction, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        return EndWith(StartInTrace("Commit"), CommitAsync(
+            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve));
+    }
+
+    /// <inheritdoc/>
+    public Task<long> EnqueueAsync(
+        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Enqueue"), EnqueueCoreAsync(prefix, value, cancellationToken));
+
+    /// <inheritdoc/>
+    public Task<long> CountAsync(
+        KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Count"), CountCoreAsync(range, options, cancellationToken));
+
+    /// <inheritdoc/>
+    public Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("DeleteRange"), DeleteRangeCoreAsync(range, family, cancellationToken));
+
+    public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+        ScanOptions options = default, CancellationToken cancellationToken = default)
+    {
+        IAsyncEnumerable<KeyValueEntry> rows = ScanCoreAsync(start, end, options, cancellationToken);
+        return IsInTrace ? Around(static () => StartInTrace("Scan"), rows, CancellationToken.None) : rows;
+    }
+}
