@@ -77,6 +77,6 @@ internal sealed partial class ClusterDirectory
         }
     }
 
-    [LoggerMessage(1, LogLevel.Information, "The AppHost waits for the silos of an earlier run to stop using {Directory}.")]
+    [LoggerMessage(650, LogLevel.Information, "The AppHost waits for the silos of an earlier run to stop using {Directory}.")]
     private static partial void LogWaiting(ILogger logger, string directory);
 }

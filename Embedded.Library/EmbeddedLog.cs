@@ -5,7 +5,7 @@ namespace Orleans.Raft.Embedded;
 
 internal static partial class EmbeddedLog
 {
-    [LoggerMessage(70, LogLevel.Warning, "{Node}: could not open its replica of {Group}: {Why}")]
+    [LoggerMessage(76, LogLevel.Warning, "{Node}: could not open its replica of {Group}: {Why}")]
     public static partial void NotOpened(ILogger logger, Exception failure, NodeName node, GroupId group, string why);
 
     [LoggerMessage(74, LogLevel.Warning, "{Problem}")]

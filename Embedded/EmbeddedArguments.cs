@@ -36,7 +36,7 @@ internal sealed class EmbeddedArguments
     private readonly Option<int> _moves = StrictCommandLine.Number("--moves", 4, 1, 1000,
         "How many replicas may move at the same time.");
     private readonly Option<bool> _noBalance = new("--no-balance") { Description =
-        "A new cluster does not even out replicas and leaders until 'balance on'." };
+        "A new cluster does not balance replicas and leaders until 'balance on'." };
     private readonly Option<bool> _noFlush = new("--no-fsync") { Description =
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
 

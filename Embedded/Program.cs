@@ -11,7 +11,7 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
 {
     if (parsed.GetValue(arguments.NoColor)) Environment.SetEnvironmentVariable("NO_COLOR", "1");
     using ILoggerFactory loggers = LoggerFactory.Create(builder => builder
-        .SetMinimumLevel(parsed.GetValue(arguments.Verbose) ? LogLevel.Information : LogLevel.Error)
+        .SetMinimumLevel(parsed.GetValue(arguments.Verbose) ? LogLevel.Debug : LogLevel.Error)
         .AddSimpleConsole(console => console.SingleLine = true)
         .AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace));
     EmbeddedOptions options;

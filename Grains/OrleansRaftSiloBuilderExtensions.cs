@@ -60,7 +60,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddGrainDirectory<NoDirectory>(NoDirectory.Name, (_, _) => new NoDirectory());
         builder.AddPlacementDirector<SiloNamePlacement, SiloNamePlacementDirector>();
         builder.AddPlacementDirector<SiloKeyPlacement, SiloKeyPlacementDirector>();
-        builder.AddGrainService<SiloTransport>();
+        builder.AddGrainService<SiloTransport>().Services.QuietGrainService<SiloTransport>();
         return builder;
     }
 

@@ -57,7 +57,7 @@ internal sealed class SiloArguments
     {
         foreach ((string key, Func<ParseResult, string?> value) in _settings)
             if (value(parsed) is { } text) yield return new($"{SiloSettings.Section}:{key}", text);
-        if (parsed.GetValue(_verbose)) yield return new("Logging:LogLevel:Orleans.Raft", "Information");
+        if (parsed.GetValue(_verbose)) yield return new("Logging:LogLevel:Orleans.Raft", "Debug");
     }
 
     /// <summary>Makes a hidden option that refuses a secret on the command line. Without it, the parser would print the

@@ -17,7 +17,7 @@ internal static class BackupPlace
     /// <exception cref="BackupException">The text names no place, or the package for S3 is missing.</exception>
     public static IBackupPlace Open(string text)
     {
-        if (!IsValid(text)) throw new BackupException("BadArgument", $"the place of backups must be {Rule}");
+        if (!IsValid(text)) throw new BackupException("BadArgument", $"the destination of backups must be {Rule}");
         return IsUrl(text) ? Open(S3Address.Parse(text)!) : new FolderPlace(text);
     }
 

@@ -56,7 +56,7 @@ internal sealed class BackupSource : IDisposable
                 ? $"the first backup in '{_place.Describe("")}' was taken at {all[0].Moment.UtcDateTime:s}Z, after "
                     + $"{latest!.Value.UtcDateTime:s}Z"
                 : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
-                    + "the place that they were written to, one backup, or an empty place");
+                    + "the destination that they were written to, one backup, or an empty destination");
         }
         BackupFile found = await OpenAsync(files, last.File.Name, token);
         RequireOneStore(early, found.Head, now);

@@ -33,9 +33,9 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         (await BackupRecords.Restore.ReadAsync(client, token)).Record switch
         {
             { HasEnded: false, Backup: { } id } =>
-                $"the store holds only a part of the backup id={id:N}; give this silo "
-                + "the setting to finish its restore, or begin with empty data directories",
-            { HasEnded: false } => "the store waits for its restore; give this silo the setting too, or set it to an "
+                $"the store holds only a part of the backup id={id:N}; set RestoreFrom "
+                + "on this silo to finish the restore, or begin with empty data directories",
+            { HasEnded: false } => "the store waits for its restore; set RestoreFrom on this silo too, or set it to an "
                 + "empty folder on all silos to begin empty",
             _ => null,
         };

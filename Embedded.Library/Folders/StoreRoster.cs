@@ -40,8 +40,8 @@ internal sealed record StoreRoster(
     private Exception Refusal(LostNode[] lost) => Refusal(lost,
         $"The store in {Root} cannot start: {Members.Count - lost.Length} of its {Members.Count} nodes can be used, but it "
         + $"needs {Majority}. Its data was not changed. {Causes(lost)} Fix that or restore the missing data, and start "
-        + "again. If it is lost for good, start with --without-majority (StartsWithoutMajority) "
-        + "and run 'recover all' to go on with what is left; "
+        + "again. If it is permanently lost, start with --without-majority (StartsWithoutMajority) "
+        + "and run 'recover all' to continue with what is left; "
         + "to begin with an empty store, choose another data directory.");
 
     /// <summary>Makes the exception for a new store whose folders hold the remains of another store or other

@@ -94,12 +94,12 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "Could not release the lock '{Key}'; it expires within {LeaseTime}. {Reason}")]
+    [LoggerMessage(620, LogLevel.Warning, "Could not release the lock '{Key}'; it expires within {LeaseTime}. {Reason}")]
     private static partial void LogNotReleased(ILogger logger, string key, TimeSpan leaseTime, string reason);
 
-    [LoggerMessage(LogLevel.Warning, "The lock '{Key}' was lost. {Reason}")]
+    [LoggerMessage(621, LogLevel.Warning, "The lock '{Key}' was lost. {Reason}")]
     private static partial void LogLost(ILogger logger, string key, string reason);
 
-    [LoggerMessage(LogLevel.Error, "A callback on HandleLostToken of the lock '{Key}' failed.")]
+    [LoggerMessage(622, LogLevel.Error, "A callback on HandleLostToken of the lock '{Key}' failed.")]
     private static partial void LogFailedCallback(ILogger logger, string key, Exception failure);
 }

@@ -116,7 +116,7 @@ internal sealed class NodePeers(SiloNode node, IGrainFactory grains, ILogger log
 
 internal static partial class PeersLog
 {
-    [LoggerMessage(50, LogLevel.Information,
+    [LoggerMessage(50, LogLevel.Debug,
         "{Node}: activated {Group}, incarnation {Incarnation}, activation {Count} since its silo opened it")]
     public static partial void Activated(ILogger logger, NodeName node, GroupId group, ulong incarnation, int count);
 

@@ -160,6 +160,7 @@ public sealed class SiloNode : IAsyncDisposable
             Logger = _logger,
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
+            LogsClusterEvents = true,
             Memory = Options.Memory,
             Engine = Options.Engine,
             EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,

@@ -23,6 +23,6 @@ internal static partial class SeedLog
     [LoggerMessage(152, LogLevel.Warning, "The seed's port could not accept a connection: {Why}")]
     public static partial void NotAccepted(ILogger logger, string why);
 
-    [LoggerMessage(153, LogLevel.Debug, "A connection to the seed's port has ended: {Why}")]
+    [LoggerMessage(153, LogLevel.Trace, "A connection to the seed's port has ended: {Why}")]
     public static partial void ConnectionEnded(ILogger logger, string why);
 }

@@ -56,6 +56,7 @@ internal static class GatewayGreeting
         ReadResult read = await input.ReadAtLeastAsync(count, cancellationToken);
         return read.Buffer.Length >= count && !read.IsCanceled
             ? read.Buffer.Slice(0, count)
-            : throw new EndOfStreamException("The connection was closed before its first message.");
+            : throw new EndOfStreamException("The connection was closed before its first message. "
+                + "Check that both sides have the same TLS settings, and see the other side's log.");
     }
 }

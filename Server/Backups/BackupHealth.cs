@@ -21,10 +21,11 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     {
         _settings = settings;
         if (settings.To is null) return;
-        _meter.CreateObservableGauge("raft.backup_age_seconds", () => Age.TotalSeconds, "s");
+        _meter.CreateObservableGauge("raft.backup_age_seconds", () => Age.TotalSeconds, "s",
+            "The age of the last good scheduled backup, or of the silo while there is none.");
         _meter.CreateObservableGauge("raft.backup_failed_attempts", () => _record?.Failure is { } failure
             ? new Measurement<long>(failure.Attempts, new KeyValuePair<string, object?>("code", failure.Code))
-            : new Measurement<long>(0), "{attempt}");
+            : new Measurement<long>(0), "{attempt}", "How many scheduled backups in a row have failed.");
     }
 
     /// <summary>The age of the last good backup, as a sentence.</summary>

@@ -31,7 +31,7 @@ internal static class SeedClustering
         services.AddSingleton<SeedRecords>().AddSingleton<ISeedRecords>(p => p.GetRequiredService<SeedRecords>());
         EnteringLifetime.Wrap(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeedLifecycle>();
-        services.AddGrainService<SiloGreeting>();
+        services.AddGrainService<SiloGreeting>().QuietGrainService<SiloGreeting>();
         SiloEnd.AddTo(services);
         services.AddSingleton(provider =>
             new StorageFailures(() => [provider.GetRequiredService<SeedGroup>().StorageFailure]));

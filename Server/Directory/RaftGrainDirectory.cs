@@ -141,10 +141,10 @@ internal sealed partial class RaftGrainDirectory(
     private async Task RemoveAsync(KeyValueEntry row, CancellationToken token) =>
         await Store.CompareAndSetAsync(row.Key, row.Value, replacement: null, cancellationToken: token);
 
-    [LoggerMessage(LogLevel.Warning,
+    [LoggerMessage(630, LogLevel.Warning,
         "Could not remove the registrations of dead silos. Orleans ignores them, and they are removed later. {Reason}")]
     private static partial void LogNotRemoved(ILogger logger, string reason);
 
-    [LoggerMessage(LogLevel.Error, "Skipped a row of the grain directory. {Reason}")]
+    [LoggerMessage(631, LogLevel.Error, "Skipped a row of the grain directory. {Reason}")]
     private static partial void LogUnreadable(ILogger logger, string reason);
 }

@@ -13,7 +13,7 @@ internal static class BackupArguments
         (BackupOptionsReader.Every, "--backup-every", "The time between two backups, such as 5m (default 1h)."),
         (BackupOptionsReader.Keep, "--backup-keep", "How long backups stay, or how many (default 7d)."),
         (BackupOptionsReader.KeyFile, "--backup-key-file", "The file with the key that encrypts backups."),
-        (BackupOptionsReader.RestoreFrom, "--restore-from", "A place of backups, or one backup, from which a new "
+        (BackupOptionsReader.RestoreFrom, "--restore-from", "A destination of backups, or one backup, from which a new "
             + "cluster is restored before it serves."),
         (BackupOptionsReader.RestoreAt, "--restore-at", "Restore the last backup up to this time, such as "
             + "2026-03-01T14:30:00Z (default: the latest)."),

@@ -54,7 +54,7 @@ internal sealed record SiloSettings
             "cluster (default: they only join one)."),
         ("SeedPort", "--seed-port", "Where several silos share an address: this silo's port in --seeds, or 0 if it is "
             + "not a seed."),
-        ("SeedEpoch", "--seed-epoch", "After most seeds are lost for good: a higher number than before, from 1 on, makes "
+        ("SeedEpoch", "--seed-epoch", "After most seeds are permanently lost: a higher number than before, from 1 on, makes "
             + "the silos of --seeds begin a new list of silos."),
         ("Membership", "--membership", "With --clustering development: the file that all silos of this machine share "
             + "(default DATA/membership.json)."),
@@ -67,7 +67,7 @@ internal sealed record SiloSettings
         ("StopWithin", "--stop-within", "How many seconds a silo that is stopped has to move endangered replicas and " +
             "to hand over its leadership (default 15)."),
         ("KeepFormats", "--keep-formats", "After an upgrade, the cluster keeps the formats of the previous version, so "
-            + "that it can go back."),
+            + "that it can be rolled back."),
         ("KeepFormatsFor", "--keep-formats-for", "For how many seconds an upgraded cluster keeps the formats of the "
             + "previous version, unless 'upgrade finish' comes first (default 86400)."),
         ("MemoryLimit", "--memory-limit", "The most memory that the store may use, in MiB (default: three quarters " +
@@ -90,7 +90,7 @@ internal sealed record SiloSettings
         ("RefuseEmptyDisk", "--refuse-empty-disk", "A known silo with an empty directory is refused until 'node " +
             "replace', instead of being refilled."),
         ("Moves", "--moves", "How many replicas may move at the same time (default 4)."),
-        ("NoBalance", "--no-balance", "A new cluster does not even out replicas and leaders until 'balance on'."),
+        ("NoBalance", "--no-balance", "A new cluster does not balance replicas and leaders until 'balance on'."),
         ("NoFsync", "--no-fsync", "Acknowledge writes before they are on the disk: a power failure may lose "
             + "acknowledged writes."),
         .. BackupArguments.All,

@@ -242,10 +242,10 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
         cursor.OfferFirst(token, own?.Next ?? cursor.Next);
         if (own is null && !isBeginning)
             cursor.Fail(new ArgumentException($"The token {token} is not from the stream {stream.Name} of the provider "
-                + $"'{queue.Publisher.Provider}'. The subscription goes on with new events."));
+                + $"'{queue.Publisher.Provider}'. The subscription continues with new events."));
         else if (own?.SequenceNumber <= index.Removed.Sequence)
             cursor.Fail(new DataNotAvailableException($"The event of the token {token} is no longer kept. The "
-                + "subscription goes on with the oldest event that is."));
+                + "subscription continues with the oldest event that is kept."));
         return cursor;
     }
 

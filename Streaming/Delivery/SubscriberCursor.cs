@@ -136,7 +136,7 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
         Advance(new EventPosition(stream.LostThrough + 1));
         _error ??= new DataNotAvailableException(
             $"Events of {stream.Name} were removed before this subscriber got them, "
-            + "because the streams exceeded MaxRetainedBytes. It goes on with the oldest one that is kept.");
+            + "because the streams exceeded MaxRetainedBytes. It continues with the oldest one that is kept.");
     }
 
     /// <summary>The row that comes next; null if there is none, or if it must first be read from the store.</summary>

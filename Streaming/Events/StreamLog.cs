@@ -16,7 +16,7 @@ internal static partial class StreamLog
         + "published, because the store could not be reached. {Reason}")]
     public static partial void NotWoken(ILogger logger, StreamName stream, string reason);
 
-    [LoggerMessage(403, LogLevel.Warning, "{Queue} pauses, and goes on in a second. {Reason}")]
+    [LoggerMessage(403, LogLevel.Warning, "{Queue} pauses, and resumes in a second. {Reason}")]
     public static partial void Paused(ILogger logger, string queue, string reason, Exception? unexpected);
 
     [LoggerMessage(404, LogLevel.Warning, "{Subscriber} did not take an event of {Stream}, which is sent again. "

@@ -9,14 +9,21 @@ internal static class StreamMetrics
     private static readonly ConcurrentDictionary<QueueContext, (DateTimeOffset? Oldest, int Waiting)> s_queues = [];
     private static readonly Meter s_meter = CreateMeter();
     private static readonly Counter<long> s_deadLetters = s_meter.CreateCounter<long>("raft.stream_dead_letters",
-        "{event}");
-    private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>("raft.stream_losses", "{loss}");
+        "{event}", "Events that became dead letters.");
+    private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>("raft.stream_losses", "{loss}",
+        "How often MaxRetainedBytes removed undelivered events of a stream.");
     private static readonly Counter<long> s_droppedSubscribers =
-        s_meter.CreateCounter<long>("raft.stream_dropped_subscribers", "{subscriber}");
+        s_meter.CreateCounter<long>("raft.stream_dropped_subscribers", "{subscriber}",
+            "Subscriptions that ended with undelivered events, because their client was gone.");
 
     /// <param name="oldest">When the oldest undelivered event was published; null if there is none.</param>
-    public static void Note(QueueContext queue, DateTimeOffset? oldest, int waiting) =>
+    public static void Note(QueueContext queue, DateTimeOffset? oldest, int waiting)
+    {
         s_queues[queue] = (oldest, waiting);
+        // Adding 0 creates the series, so that Prometheus sees the first dead letter or loss as a rise.
+        foreach (Counter<long> counter in (ReadOnlySpan<Counter<long>>)[s_deadLetters, s_losses, s_droppedSubscribers])
+            if (counter.Enabled) counter.Add(0, TagsOf(queue));
+    }
 
     public static void Forget(QueueContext queue) => s_queues.TryRemove(queue, out _);
 
@@ -30,9 +37,11 @@ internal static class StreamMetrics
     {
         var meter = new Meter("Orleans.Raft");
         meter.CreateObservableGauge("raft.stream_lag_seconds", () => s_queues.Select(queue => new Measurement<double>(
-            Math.Max(0, (queue.Key.Runtime.Now - queue.Value.Oldest)?.TotalSeconds ?? 0), TagsOf(queue.Key))), "s");
+            Math.Max(0, (queue.Key.Runtime.Now - queue.Value.Oldest)?.TotalSeconds ?? 0), TagsOf(queue.Key))), "s",
+            "The age of the oldest event that was undelivered at the last checkpoint.");
         meter.CreateObservableGauge("raft.stream_waiting_streams",
-            () => s_queues.Select(queue => new Measurement<long>(queue.Value.Waiting, TagsOf(queue.Key))), "{stream}");
+            () => s_queues.Select(queue => new Measurement<long>(queue.Value.Waiting, TagsOf(queue.Key))), "{stream}",
+            "Streams that had undelivered events at the last checkpoint.");
         return meter;
     }
 

@@ -316,6 +316,7 @@ public sealed partial class StoreCluster : IStoreConnection
                 Scheduler = life.Lane,
                 Seed = (ulong)_random.NextInt64(),
                 Logger = _options.Logger,
+                LogsClusterEvents = _options.Logger is not NullLogger,
                 Faults = _options.Faults,
                 Engine = _options.Engine(name),
                 DiskEngine = EngineOf(name),

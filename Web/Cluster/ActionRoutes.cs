@@ -120,7 +120,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         return ByController(isBoundary
             ? "A group begins at this key already, so nothing changes."
             : $"{SizeOf(owner!.Group, cluster)} keeps the keys before this one, and a new group on the same nodes gets "
-                + "the rest. Requests go on meanwhile.", new SplitRequest(key));
+                + "the rest. Requests continue meanwhile.", new SplitRequest(key));
     }
 
     private Plan Merge(MergeBody body, ClusterPicture cluster) => ByController(
@@ -130,7 +130,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     private Plan Move(MoveBody body, ClusterPicture cluster) => ByController(
         $"{SizeOf(GroupOf(body.Group), cluster)} is copied to {body.To}. Once that replica votes, the one on "
-        + $"{body.From} is deleted. Requests go on meanwhile.",
+        + $"{body.From} is deleted. Requests continue meanwhile.",
         new MoveReplicaRequest(GroupOf(body.Group), NodeOf(body.From, cluster), NodeOf(body.To, cluster)));
 
     private Plan Drain(NodeBody body, ClusterPicture cluster, bool undo)
@@ -145,7 +145,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     private Plan BackUp(ClusterPicture cluster) => !(backend.Backups?.IsScheduled ?? cluster.Backups is not null)
         ? throw new Refusal(409, "Refused", "No backups are scheduled. Set OrleansRaft:Backup:To, or use /v1/backup.")
-        : new Plan($"A silo writes a backup to {cluster.Backups?.Place ?? "the usual place"}, and reads it back. "
+        : new Plan($"A silo writes a backup to {cluster.Backups?.Place ?? "the usual destination"}, and reads it back. "
             + "Writes pause for a moment at its start.", async (_, token) =>
         {
             await BackupRecords.Wish.WriteAsync(backend.Store, new BackupWish(Guid.NewGuid()), token);

@@ -13,7 +13,7 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(2);
 
     public Route Route => Route.Get("/v1/activity",
-        "Gives load and latency in slices of time, and the latest elections, splits, merges and moves.", ReadAsync,
+        "Returns load and latency in slices of time, and the latest elections, splits, merges and moves.", ReadAsync,
         new Parameter("span", "`minutes` (default), `hour` or `day`. Each has 60 slices."),
         new("since", "Leaves out slices and events before this time, in milliseconds since 1970.", "integer"),
         new("keys", "Whether to add a sample of the keys, cut to their first 160 bytes.", "boolean"));

@@ -55,7 +55,7 @@ internal sealed record Verdict(string Level, string Text)
     private static string? WarningOfUpkeep(ClusterPicture cluster, string? backupProblem, DateTimeOffset now)
     {
         if ((backupProblem ?? cluster.Backups?.Failure?.Message) is { } problem)
-            return $"Check the place of the backups: {problem.TrimEnd('.')}.";
+            return $"Check the destination of the backups: {problem.TrimEnd('.')}.";
         foreach (NodeStatus node in cluster.Status.Nodes)
         {
             if (node.Health?.CertificateEnd is { } end && end - now < CertificateWarning)

@@ -22,7 +22,7 @@ internal static class MetricsRoute
             return endpoints.CreateApplicationBuilder().UseOpenTelemetryPrometheusScrapingEndpoint(
                 metrics, _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
         });
-        return new Route("GET", "/metrics", Right.Read, "Gives this process's metrics, for Prometheus.",
+        return new Route("GET", "/metrics", Right.Read, "Returns this process's metrics, for Prometheus.",
             call => scrape.Value(call.Context))
         { Answer = "text/plain" };
     }

@@ -16,7 +16,7 @@ internal sealed class OpenApiDocument
     private readonly OpenApiSchemas _schemas = new();
 
     public static Route RouteOf(IEnumerable<Route> routes) => new("GET", "/v1/openapi.json", Right.Read,
-        "Gives this document.", call => call.AnswerAsync(new OpenApiDocument().Describe(routes)))
+        "Returns this document.", call => call.AnswerAsync(new OpenApiDocument().Describe(routes)))
     { Answer = Json };
 
     private static JsonObject Describe(Parameter parameter, string place) => new()
@@ -72,7 +72,7 @@ internal sealed class OpenApiDocument
             ["operationId"] = method + string.Concat(route.Path.Replace("/v1", "")
                 .Split(['/', '-', '.', '{', '}', '*'], StringSplitOptions.RemoveEmptyEntries)
                 .Select(word => char.ToUpperInvariant(word[0]) + word[1..])),
-            ["summary"] = method == Head ? "Gives the status and the headers of GET." : route.Summary,
+            ["summary"] = method == Head ? "Returns the status and the headers of GET." : route.Summary,
             ["tags"] = new JsonArray(route.Right.ToString().ToLowerInvariant()),
             ["parameters"] = new JsonArray([.. inPath.Select(one => Describe(one, "path")),
                 .. route.Query.Select(one => Describe(one, "query")),

@@ -21,7 +21,7 @@ internal sealed class IndexEntries(StateRows rows, StoredIndex index, ValueRange
     /// <exception cref="ArgumentException">The text is not a place.</exception>
     public static byte[] ParsePlace(string after) => Base64Url.IsValid(after) && after.Length < 4096
         ? Base64Url.DecodeFromChars(after)
-        : throw new ArgumentException("This is not the place of a stored state.", nameof(after));
+        : throw new ArgumentException("This is not the Place of a stored state. Pass one that a listing or query has returned.", nameof(after));
 
     public static bool IsEmpty(KeyRange range) => range.Start.Span.SequenceCompareTo(range.End.Span) >= 0;
 

@@ -41,7 +41,8 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                 return new AdministrationAnswer(AdministrationStatus.Refused, "Some silos run a version before 0.4.0.");
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
-                    + "Use the program of that version.");
+                    + $"This program has version {typeof(KvClient).Assembly.GetName().Version!.ToString(3)}. Use the "
+                    + "version that 'status --health' shows for the silos.");
             // The request may have taken effect, so mark the next attempt as a retry.
             if (reply.Status == GroupReplyStatus.Unknown) request = request with { IsRepeat = true };
             if (time.GetElapsedTime(start) >= timeout) throw NoAnswer(request);

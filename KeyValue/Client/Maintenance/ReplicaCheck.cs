@@ -34,7 +34,7 @@ public static class ReplicaCheck
         {
             for (int polls = 0; ; polls++)
             {
-                var report = GroupComparison.Decode((await client.AskAsync(group, request, token)).Answers.Span);
+                var report = GroupComparison.Decode(group, (await client.AskAsync(group, request, token)).Answers.Span);
                 // The time limit for the followers starts only when the leader has computed its own digest.
                 if (report.Missing.Count() == report.Descriptor.Replicas.Count) deadline = client.NextDeadline();
                 if (!report.ExpectsMore || client.Now >= deadline) return report;

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -61,7 +62,7 @@ internal sealed partial class ClusterController
             if (model.Groups.Any(group => PlacementRound.HasMemberOn(group, gone.Name) || group.Move?.To == gone.Name)
                 || !registry.CoversAllKeys()) continue;
             registry.SetNode(registry.Nodes[gone.Name].Row with { Intent = NodeIntent.Removed }, now);
-            Note($"{gone.Name}: forget it, because it is gone and no group needs it", round);
+            Note($"{gone.Name}: forget it, because it is gone and no group needs it", round, LogLevel.Information);
         }
     }
 

@@ -139,7 +139,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (admission.ReplacesDisk(joining, node.Now))
         {
             registry.SetNode(registry.Nodes[joining.Name].Row with { Intent = NodeIntent.Removed }, node.Now);
-            Note($"{joining.Name}: refill it, because it has come back with an empty disk", round: []);
+            Note($"{joining.Name}: refill it, because it has come back with an empty disk", round: [], LogLevel.Information);
         }
         if (admission.RefusalOf(joining, node.Now) is { } refusal)
         {
@@ -292,11 +292,12 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     }
 
     /// <summary>Logs a decision, unless the previous round made the same one.</summary>
-    private void Note(string decision, HashSet<string> round)
+    /// <param name="level">A failure moves every group of a node, so decisions on single groups are for debugging.</param>
+    private void Note(string decision, HashSet<string> round, LogLevel level = LogLevel.Debug)
     {
         round.Add(decision);
         if (_lastRound.Contains(decision)) return;
-        ControlLog.Decided(logger, node.Name, decision);
+        ControlLog.Decided(logger, level, node.Name, decision);
         _recent.AddFirst(decision);
         if (_recent.Count > KeptDecisions) _recent.RemoveLast();
     }

@@ -5,17 +5,17 @@ namespace Orleans.Raft.KeyValue;
 
 internal static partial class ControlLog
 {
-    [LoggerMessage(90, LogLevel.Information,
+    [LoggerMessage(90, LogLevel.Debug,
         "{Node}: controls the cluster in {Term}; loaded {Rows} rows from the meta group")]
     public static partial void TookOver(ILogger logger, NodeName node, Term term, int rows);
 
-    [LoggerMessage(91, LogLevel.Information, "{Node}: {Decision}")]
-    public static partial void Decided(ILogger logger, NodeName node, string decision);
+    [LoggerMessage(EventId = 91, Message = "{Node}: {Decision}")]
+    public static partial void Decided(ILogger logger, LogLevel level, NodeName node, string decision);
 
-    [LoggerMessage(92, LogLevel.Information, "{Node}: {Joined} joins with store {Store}")]
+    [LoggerMessage(92, LogLevel.Debug, "{Node}: {Joined} joins with store {Store}")]
     public static partial void Joined(ILogger logger, NodeName node, NodeName joined, StoreId store);
 
-    [LoggerMessage(93, LogLevel.Information, "{Node}: {Order}: {Result}")]
+    [LoggerMessage(93, LogLevel.Debug, "{Node}: {Order}: {Result}")]
     public static partial void Obeyed(ILogger logger, NodeName node, string order, string result);
 
     [LoggerMessage(
@@ -36,7 +36,8 @@ internal static partial class ControlLog
         + "and deletes its replicas. Stop it; to use it again, start it with an empty data directory")]
     public static partial void Dismissed(ILogger logger, NodeName node, NodeName told);
 
-    [LoggerMessage(99, LogLevel.Error, "{Node}: a background task of the controller failed: {Reason}")]
+    [LoggerMessage(99, LogLevel.Error, "{Node}: a background task of the controller failed: {Reason} Reads and writes "
+        + "continue. If this repeats, restart this node and report the error")]
     public static partial void WorkFailed(ILogger logger, Exception failure, NodeName node, string reason);
 
     [LoggerMessage(96, LogLevel.Error, "{Node}: the cluster's nodes could not be recorded: {Reason}")]

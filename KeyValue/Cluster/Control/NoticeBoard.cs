@@ -60,6 +60,11 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
         lock (_lock) return _heard.ContainsKey(node);
     }
 
+    public bool HasAnnouncedStop(NodeName node)
+    {
+        lock (_lock) return _heard.GetValueOrDefault(node) is { Notice.IsStopping: true };
+    }
+
     public bool IsUnheard(NodeName node) => node != self && liveness.IsSuspected(node);
 
     /// <summary>Whether the node is up and has not said that it stops.</summary>

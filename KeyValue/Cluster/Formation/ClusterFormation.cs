@@ -323,8 +323,9 @@ internal sealed class ClusterFormation(
             throw new FormationException($"{origin} for the nodes "
                 + $"{string.Join(", ", record.Members.Select(n => n.Name))}, and {self} is not one of them.");
         if (store != storage.StoreId)
-            throw new FormationException($"{origin} with store {store} for {self}, but its data directory is store "
-                + $"{storage.StoreId}: it belongs to another node or cluster. Give each node its own directory back.");
+            throw new FormationException($"{self} has the wrong data directory: it belongs to another node or cluster. "
+                + $"Its id is {storage.StoreId}, but {origin} with the id {store} for {self}. Start each node with its "
+                + "own directory.");
         bool isOthersPlan = joinsIfFormed && (isHeard || !record.Plan().Nodes.SequenceEqual(plan.Nodes));
         if (!joins && !isOthersPlan && record.Plan().DifferenceTo(plan) is { } difference)
             throw new FormationException($"{origin} with a different configuration: {difference}. A cluster's initial "
@@ -358,7 +359,7 @@ public readonly record struct WaitedForNode(NodeName Node, string? Difference)
 
 internal static partial class FormationLog
 {
-    [LoggerMessage(1, LogLevel.Information, "{Node}: formed cluster {Cluster} of {Nodes} nodes and {Groups} groups")]
+    [LoggerMessage(1, LogLevel.Debug, "{Node}: formed cluster {Cluster} of {Nodes} nodes and {Groups} groups")]
     public static partial void Formed(ILogger logger, NodeName node, ClusterId cluster, int nodes, int groups);
 
     [LoggerMessage(2, LogLevel.Warning, "{Node}: refusing {Peer}: {Reason}")]

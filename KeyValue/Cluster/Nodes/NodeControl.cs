@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -38,17 +40,19 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     private bool _isInDoubt;
     private TimeSpan _recordAt;
 
-    public NodeControl(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot)
+    /// <param name="wasMember">Whether the node was part of its cluster before this start.</param>
+    public NodeControl(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot, bool wasMember)
     {
         _host = host;
         _options = options;
         _sender = new BoundedSender(host.Network, MaxFramesOnTheirWay);
         _stepSender = new BoundedSender(host.Network, MaxStepFramesOnTheirWay);
         _resolver = new TransactionResolver(host, this, options.Time);
+        ILogger events = options.LogsClusterEvents ? options.Logger : NullLogger.Instance;
         Controller = new ClusterController(this, controller, options.Logger)
         {
             Shortages = host.Space.Shortages,
-            Levels = new LevelKeeper(this, options.Logger)
+            Levels = new LevelKeeper(this, events)
             {
                 UtcNow = options.Time.GetUtcNow,
                 ReadsLevel = node => node == host.Name || host.Liveness.HasThirdRelease(node),
@@ -61,6 +65,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Agent = new NodeAgent(this, controller, options.Logger, boot);
         _courier = new MergeCourier(this);
         Returning = new ReturningNodes(Agent, FindNode);
+        Story = !options.LogsClusterEvents && !options.IsMeasured ? null : new ClusterStory(host, controller, events,
+            Controller.Notices, node => FindNode(node) is null or { Intent: NodeIntent.Member }, wasMember);
     }
 
     public ClusterController Controller { get; }
@@ -71,6 +77,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
 
     /// <summary>Null unless <see cref="ControllerOptions.SelfRepair"/> is set.</summary>
     public NodeLifeCycle? LifeCycle { get; }
+
+    /// <summary>Null if the node neither logs the cluster's events nor has metrics.</summary>
+    public ClusterStory? Story { get; }
 
     public NodeName Name => _host.Name;
 
@@ -101,6 +110,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Agent.Tick(now);
         _courier.Tick(now);
         LifeCycle?.Tick(now);
+        Story?.Tick(now);
         RecordIfNews();
     }
 

@@ -52,7 +52,7 @@ internal sealed class OwnershipCheck(INodeStorage storage, StoreNodeOptions opti
 
 internal static partial class ConfirmingLog
 {
-    [LoggerMessage(54, LogLevel.Warning, "{Node} stops: {Why}")]
+    [LoggerMessage(61, LogLevel.Warning, "{Node} stops: {Why}")]
     public static partial void Replaced(ILogger logger, NodeName node, string why);
 
     [LoggerMessage(55, LogLevel.Warning, "{Node}: could not check that it still owns its storage: {Why}")]

@@ -147,10 +147,10 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         return found?.State;
     }
 
-    [LoggerMessage(183, LogLevel.Warning, "{Node}: a recovery has expelled {Lost} with store {Store}")]
+    [LoggerMessage(185, LogLevel.Warning, "{Node}: a recovery has expelled {Lost} with store {Store}")]
     private static partial void LogExpelled(ILogger logger, NodeName node, NodeName lost, StoreId store);
 
-    [LoggerMessage(184, LogLevel.Warning,
+    [LoggerMessage(186, LogLevel.Warning,
         "{Node}: {Group} is recovered. Writes after version {Kept} may be missing; new versions are above {Next}")]
     private static partial void LogRevived(ILogger logger, NodeName node, GroupId group, long kept, long next);
 }

@@ -19,61 +19,125 @@ public sealed class StoreMetrics : IDisposable
     {
         (_node, Activity) = (node, activity);
         _tag = new("node", node.Name.Value);
-        Count("raft.proposed_batches", "{batch}", StoreCount.ProposedBatches);
-        Count("raft.committed_entries", "{entry}", StoreCount.CommittedEntries);
-        Count("raft.applied_entries", "{entry}", StoreCount.AppliedEntries);
-        Count("raft.read_batches", "{batch}", StoreCount.ReadBatches);
-        Count("raft.busy_requests", "{request}", StoreCount.BusyRequests);
-        Count("raft.elections", "{election}", StoreCount.Elections);
-        Count("raft.leader_changes", "{change}", StoreCount.LeaderChanges);
-        Count("raft.refused_messages", "{message}", StoreCount.RefusedMessages);
-        Count("raft.digest_mismatches", "{comparison}", StoreCount.DigestMismatches);
-        Count("raft.snapshot_sent_bytes", "By", StoreCount.SnapshotSentBytes);
-        Count("raft.snapshot_received_bytes", "By", StoreCount.SnapshotReceivedBytes);
-        _meter.CreateObservableCounter("raft.sent_messages", () => Of(_node.SentMessages), "{message}");
-        Gauge("raft.replicas", "{replica}", static replicas => replicas.Count);
-        Gauge("raft.led_groups", "{group}", static replicas => replicas.Count(r => r.Status.Role == "leader"));
-        Gauge("raft.leaderless_replicas", "{replica}",
-            static replicas => replicas.Count(r => r.StopReason is null && r.Leader is null));
-        Gauge("raft.stopped_replicas", "{replica}", static replicas => replicas.Count(r => r.StopReason is not null));
-        Gauge("raft.waiting_requests", "{request}", static replicas => replicas.Sum(r => r.WaitingRequests));
-        Gauge("raft.waiting_bytes", "By", static replicas => replicas.Sum(r => r.WaitingBytes));
-        Gauge("raft.data_bytes", "By", static replicas => replicas.Sum(r => r.KeyValueBytes));
-        Gauge("raft.memory_bytes", "By", static replicas => replicas.Sum(r => r.MemoryBytes));
-        SpaceGauge("raft.memory_limit_bytes", static space => space.Memory.Budget?.LimitBytes);
-        SpaceGauge("raft.memory_room_bytes", static space => space.Memory.Budget?.RoomBytes);
-        SpaceGauge("raft.disk_free_bytes", static space => space.Disk.Budget?.FreeBytes);
-        SpaceGauge("raft.disk_reserve_bytes", static space => space.Disk.Budget?.ReserveBytes);
-        EngineGauge("raft.engine_disk_bytes", "By", static engine => engine.Engine.Status.DiskBytes);
-        EngineGauge("raft.engine_cache_bytes", "By", static engine => engine.Health().CacheBytes);
-        EngineGauge("raft.engine_slowing_nodes", "{node}", static engine => engine.Engine.Status.SlowsWrites ? 1 : 0);
-        EngineCount("raft.cache_hit_keys", "{key}", static engine => engine.Hits);
-        EngineCount("raft.cache_missed_keys", "{key}", static engine => engine.Misses);
-        EngineCount("raft.unfetched_keys", "{key}", static engine => engine.Unfetched);
-        _meter.CreateObservableGauge("raft.log_bytes", () => Of(_node.Storage.Status.LogBytes), "By");
-        _meter.CreateObservableGauge("raft.snapshot_files", () => Of(_node.Storage.Status.SnapshotFiles), "{file}");
-        _meter.CreateObservableGauge("raft.flush_stall_seconds",
-            () => new Measurement<double>(_node.Storage.StalledFor.TotalSeconds, _tag), "s");
+        AddCounters();
+        AddReplicaGauges();
+        AddClusterGauges();
+        AddStorageGauges();
+        AddEngineMetrics();
     }
 
     internal ActivityLog Activity { get; }
 
     public void Dispose() => _meter.Dispose();
 
-    private void Count(string name, string unit, StoreCount count) =>
-        _meter.CreateObservableCounter(name, () => Of(_node.Counters[count]), unit);
+    private void AddCounters()
+    {
+        Count("raft.proposed_batches", "{batch}", StoreCount.ProposedBatches,
+            "Batches of writes that this node's leaders appended.");
+        Count("raft.committed_entries", "{entry}", StoreCount.CommittedEntries, "Log entries known to be committed.");
+        Count("raft.applied_entries", "{entry}", StoreCount.AppliedEntries,
+            "Log entries applied, or covered by an installed snapshot.");
+        Count("raft.read_batches", "{batch}", StoreCount.ReadBatches, "Batches of reads that were served.");
+        Count("raft.busy_requests", "{request}", StoreCount.BusyRequests,
+            "Requests refused because too many were waiting.");
+        Count("raft.elections", "{election}", StoreCount.Elections, "Elections in which a replica here campaigned.");
+        Count("raft.leader_changes", "{change}", StoreCount.LeaderChanges,
+            "Times that a replica here learned of another leader.");
+        Count("raft.refused_messages", "{message}", StoreCount.RefusedMessages,
+            "Messages that replicas refused as malformed or misdirected.");
+        Count("raft.digest_mismatches", "{comparison}", StoreCount.DigestMismatches,
+            "Comparisons in which a group's replicas had different data.");
+        Count("raft.snapshot_sent_bytes", "By", StoreCount.SnapshotSentBytes, "Snapshot bytes sent, including retries.");
+        Count("raft.snapshot_received_bytes", "By", StoreCount.SnapshotReceivedBytes,
+            "Snapshot bytes received and written.");
+        _meter.CreateObservableCounter("raft.sent_messages", () => Of(_node.SentMessages), "{message}",
+            "Messages sent to other nodes.");
+    }
 
-    private void Gauge(string name, string unit, Func<IReadOnlyList<Replica>, long> read) =>
-        _meter.CreateObservableGauge(name, () => Of(read(_node.Replicas)), unit);
+    private void AddReplicaGauges()
+    {
+        Gauge("raft.replicas", "{replica}", static replicas => replicas.Count, "Replicas that are open.");
+        Gauge("raft.led_groups", "{group}", static replicas => replicas.Count(r => r.Status.Role == "leader"),
+            "Groups that are led here.");
+        Gauge("raft.leaderless_replicas", "{replica}",
+            static replicas => replicas.Count(r => r.StopReason is null && r.Leader is null),
+            "Replicas that know no leader.");
+        Gauge("raft.stopped_replicas", "{replica}", static replicas => replicas.Count(r => r.StopReason is not null),
+            "Replicas that have stopped until the silo restarts.");
+        Gauge("raft.waiting_requests", "{request}", static replicas => replicas.Sum(r => r.WaitingRequests),
+            "Requests without an answer yet.");
+        Gauge("raft.waiting_bytes", "By", static replicas => replicas.Sum(r => r.WaitingBytes),
+            "The size of waiting requests and of the messages in replicas' inboxes.");
+        Gauge("raft.data_bytes", "By", static replicas => replicas.Sum(r => r.KeyValueBytes),
+            "The size of keys and values.");
+        Gauge("raft.memory_bytes", "By", static replicas => replicas.Sum(r => r.MemoryBytes),
+            "The estimated heap of keys and values.");
+    }
 
-    private void SpaceGauge(string name, Func<SpaceGuard, long?> read) => _meter.CreateObservableGauge(name,
-        IEnumerable<Measurement<long>> () => read(_node.Space) is { } bytes ? [Of(bytes)] : [], "By");
+    private void AddClusterGauges()
+    {
+        ClusterGauge("raft.down_nodes", "{node}", static seen => seen.DownNodes,
+            "Members of the cluster that do not answer this node.");
+        ClusterGauge("raft.degraded_groups", "{group}", static seen => seen.DegradedGroups,
+            "Groups of the cluster that lack a replica since a node went down.");
+        ClusterGauge("raft.unavailable_groups", "{group}", static seen => seen.WithoutMajority.Length,
+            "Groups of the cluster of which this node reaches no majority.");
+    }
 
-    private void EngineGauge(string name, string unit, Func<EngineAccess, long> read) =>
-        _meter.CreateObservableGauge(name, () => OfEngine(read), unit);
+    private void AddStorageGauges()
+    {
+        SpaceGauge("raft.memory_limit_bytes", static space => space.Memory.Budget?.LimitBytes,
+            "The memory that the store may use in this process.");
+        SpaceGauge("raft.memory_room_bytes", static space => space.Memory.Budget?.RoomBytes,
+            "The memory that further data may take. Writes are refused below zero.");
+        SpaceGauge("raft.disk_free_bytes", static space => space.Disk.Budget?.FreeBytes,
+            "Space left on the disk, or in the slot's quota.");
+        SpaceGauge("raft.disk_reserve_bytes", static space => space.Disk.Budget?.ReserveBytes,
+            "Writes are refused while less disk space than this is free.");
+        _meter.CreateObservableGauge("raft.log_bytes", () => Of(_node.Storage.Status.LogBytes), "By",
+            "The size of the log on disk.");
+        _meter.CreateObservableGauge("raft.snapshot_files", () => Of(_node.Storage.Status.SnapshotFiles), "{file}",
+            "Snapshots on disk.");
+        _meter.CreateObservableGauge("raft.flush_stall_seconds",
+            () => new Measurement<double>(_node.Storage.StalledFor.TotalSeconds, _tag), "s",
+            "How long the current flush, or a slot's ownership check, has taken.");
+    }
 
-    private void EngineCount(string name, string unit, Func<EngineAccess, long> read) =>
-        _meter.CreateObservableCounter(name, () => OfEngine(read), unit);
+    private void AddEngineMetrics()
+    {
+        EngineGauge("raft.engine_disk_bytes", "By", static engine => engine.Engine.Status.DiskBytes,
+            "The size of the disk engine's files.");
+        EngineGauge("raft.engine_cache_bytes", "By", static engine => engine.Health().CacheBytes,
+            "The disk engine's caches and write buffers.");
+        EngineGauge("raft.engine_slowing_nodes", "{node}", static engine => engine.Engine.Status.SlowsWrites ? 1 : 0,
+            "1 while the disk engine delays checkpoints, because compaction is behind.");
+        EngineCount("raft.cache_hit_keys", static engine => engine.Hits, "Keys of reads and writes that were in memory.");
+        EngineCount("raft.cache_missed_keys", static engine => engine.Misses,
+            "Keys that a worker fetched from the disk engine.");
+        EngineCount("raft.unfetched_keys", static engine => engine.Unfetched,
+            "Keys that a replica had to read itself, because the cache could not hold them.");
+    }
+
+    private void Count(string name, string unit, StoreCount count, string description) =>
+        _meter.CreateObservableCounter(name, () => Of(_node.Counters[count]), unit, description);
+
+    private void Gauge(string name, string unit, Func<IReadOnlyList<Replica>, long> read, string description) =>
+        _meter.CreateObservableGauge(name, () => Of(read(_node.Replicas)), unit, description);
+
+    private void ClusterGauge(string name, string unit, Func<Redundancy, long> read, string description) =>
+        _meter.CreateObservableGauge(name,
+            IEnumerable<Measurement<long>> () => _node.Control?.Story is { } story ? [Of(read(story.Seen))] : [], unit,
+            description);
+
+    private void SpaceGauge(string name, Func<SpaceGuard, long?> read, string description) =>
+        _meter.CreateObservableGauge(name,
+            IEnumerable<Measurement<long>> () => read(_node.Space) is { } bytes ? [Of(bytes)] : [], "By", description);
+
+    private void EngineGauge(string name, string unit, Func<EngineAccess, long> read, string description) =>
+        _meter.CreateObservableGauge(name, () => OfEngine(read), unit, description);
+
+    private void EngineCount(string name, Func<EngineAccess, long> read, string description) =>
+        _meter.CreateObservableCounter(name, () => OfEngine(read), "{key}", description);
 
     private IEnumerable<Measurement<long>> OfEngine(Func<EngineAccess, long> read) =>
         _node.States.Engine is { } engine ? [Of(read(engine))] : [];

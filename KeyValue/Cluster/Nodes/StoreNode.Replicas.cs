@@ -126,14 +126,14 @@ public sealed partial class StoreNode
 
 internal static partial class ReplicasLog
 {
-    [LoggerMessage(46, LogLevel.Information, "{Node}: {Group} has a new replica here, {Replica}")]
+    [LoggerMessage(46, LogLevel.Debug, "{Node}: {Group} has a new replica here, {Replica}")]
     public static partial void Created(ILogger logger, NodeName node, GroupId group, ReplicaId replica);
 
     [LoggerMessage(47, LogLevel.Warning, "{Node}: {Group} {Replica} is not removed yet: {Reason}")]
     public static partial void NotRetired(ILogger logger, Exception failure, NodeName node, GroupId group,
         ReplicaId replica, string reason);
 
-    [LoggerMessage(48, LogLevel.Information, "{Node}: {Group} {Replica} was created by a split: {Descriptor}")]
+    [LoggerMessage(48, LogLevel.Debug, "{Node}: {Group} {Replica} was created by a split: {Descriptor}")]
     public static partial void Begins(ILogger logger, NodeName node, GroupId group, ReplicaId replica,
         GroupDescriptor descriptor);
 }

@@ -338,6 +338,7 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     private async Task WatchFormationAsync(bool isNewFolder)
     {
+        bool wasMember = Storage.Formation is not null;
         FormationRecord record = await _formation.Formed;
         await Folders.BeginAsync(record, isNewFolder);
         lock (_lock)
@@ -349,7 +350,7 @@ public sealed partial class StoreNode : IAsyncDisposable
             _replicas.FindOwnReplicas(record);
             _cluster.Begin(record);
             if (_options.Controller is { } controller)
-                _control = new NodeControl(this, _options, controller, NextRandom());
+                _control = new NodeControl(this, _options, controller, NextRandom(), wasMember);
         }
     }
 

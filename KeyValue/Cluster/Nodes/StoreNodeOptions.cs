@@ -52,6 +52,12 @@ public sealed record StoreNodeOptions
     public bool IsMeasured { get; init; }
 
     /// <summary>
+    /// Whether the node logs that nodes join, go down and come back, what that means for the data, and changes of the
+    /// cluster's formats. It needs a <see cref="Controller"/>. Default false.
+    /// </summary>
+    public bool LogsClusterEvents { get; init; }
+
+    /// <summary>
     /// How many groups a new cluster starts with. They divide printable ASCII evenly. If null, a new cluster gets 4 and
     /// an existing one keeps its groups.
     /// </summary>

@@ -104,6 +104,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _ran - Of(node).HeardAt;
     }
 
+    /// <summary>Like <see cref="UnheardFor"/>, but does not begin to watch a node that was never heard.</summary>
+    public TimeSpan PeekUnheardFor(NodeName node)
+    {
+        lock (_lock) return _ran - (_peers.GetValueOrDefault(node)?.HeardAt ?? TimeSpan.Zero);
+    }
+
     /// <summary>Whether a node has said that it is alive, and has not been suspected since.</summary>
     public bool Hears(NodeName node)
     {

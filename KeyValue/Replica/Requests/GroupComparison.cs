@@ -52,12 +52,13 @@ public sealed class GroupComparison
         Descriptor.Replicas.Any(member => member.Id == replica) && _digests.TryAdd(replica, (digest, source));
 
     /// <exception cref="InvalidDataException">The bytes are malformed.</exception>
-    internal static GroupComparison Decode(ReadOnlySpan<byte> bytes)
+    internal static GroupComparison Decode(GroupId asked, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         if (!reader.TryBlock(out ReadOnlySpan<byte> group) || !reader.TryVarint(out ulong index)
             || !reader.TryByte(out byte more))
-            throw new InvalidDataException("A group's report on its digests is malformed.");
+            throw new InvalidDataException($"The leader of {asked} sent a malformed report on its replicas' digests. "
+                + "Check that this program and the silos have the same version, and run 'check' again.");
         var report = new GroupComparison(GroupDescriptor.Decode(group), new LogIndex(index)) { ExpectsMore = more > 0 };
         while (reader.TryVarint(out ulong replica) && reader.TryVarint(out ulong digest)
             && reader.TryVarint(out ulong source))

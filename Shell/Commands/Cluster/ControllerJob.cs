@@ -34,7 +34,7 @@ internal static class ControllerJob
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            throw new ShellException("Canceled", "stopped waiting; the cluster goes on with any accepted request; "
+            throw new ShellException("Canceled", "stopped waiting; the cluster continues with any accepted request; "
                 + $"to wait again, or in case the request was not accepted, repeat it, which is safe: {again}");
         }
         catch (UnavailableException failure)

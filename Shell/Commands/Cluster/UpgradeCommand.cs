@@ -8,7 +8,7 @@ internal sealed class UpgradeCommand : ShellCommand
 
     public override string Usage => "upgrade status|finish";
 
-    public override string Summary => "Prints for how long the cluster can go back, or switches to the newest formats.";
+    public override string Summary => "Prints for how long a rollback is possible, or switches to the newest formats.";
 
     public override string Details => """
         An upgraded cluster keeps the previous version's formats for a day. status prints one line:

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Growth;
 public sealed class EmbeddedGrowthHost(string directory, int clients, bool verbose) : IGrowthHost
 {
     private readonly ILoggerFactory _loggers = LoggerFactory.Create(builder => builder
-        .SetMinimumLevel(verbose ? LogLevel.Information : LogLevel.Error)
+        .SetMinimumLevel(verbose ? LogLevel.Debug : LogLevel.Error)
         .AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace));
     private EmbeddedCluster? _cluster;
     private KvClient[] _stores = [];

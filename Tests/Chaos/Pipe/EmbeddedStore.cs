@@ -11,7 +11,7 @@ public static class EmbeddedStore
     public static async Task RunAsync(string data, int clients)
     {
         using ILoggerFactory loggers = LoggerFactory.Create(builder => builder
-            .SetMinimumLevel(LogLevel.Information)
+            .SetMinimumLevel(LogLevel.Debug)
             .AddSimpleConsole(console =>
             {
                 console.SingleLine = true;

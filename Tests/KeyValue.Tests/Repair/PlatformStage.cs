@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Control;
 using Orleans.Raft.Testing;
@@ -11,7 +13,8 @@ internal sealed class PlatformStage
 {
     private static readonly string[] Keys = ["#", "A", "[", "z"];
 
-    public PlatformStage(int nodes, SelfRepairOptions? repair = null, FaultPoints faults = default, ulong seed = 1)
+    public PlatformStage(int nodes, SelfRepairOptions? repair = null, FaultPoints faults = default, ulong seed = 1,
+        ILogger? logger = null)
     {
         Cluster = StoreCluster.Start(new StoreClusterOptions
         {
@@ -20,6 +23,7 @@ internal sealed class PlatformStage
             Groups = Keys.Length,
             Controller = new ControllerOptions { SelfRepair = repair ?? new() },
             Faults = faults,
+            Logger = logger ?? NullLogger.Instance,
         });
         KvClient client = Cluster.CreateClient();
         foreach (string key in Keys) Cluster.Put(client, key, "kept");

@@ -79,7 +79,8 @@ public sealed class StateLoanTests
         });
         _cluster.RunFor(Seconds(1));
         Assert.Equal("new", Bytes.Text(StoredValue(_leader.State, "b")));
-        Assert.Equal(expected, GroupComparison.Decode(_leader.Maintenance.Digests.Report()).DigestOf(_leader.Id));
+        Assert.Equal(expected,
+            GroupComparison.Decode(_leader.Group, _leader.Maintenance.Digests.Report()).DigestOf(_leader.Id));
         RequireOverwrittenInPlace();
     }
 

@@ -103,7 +103,9 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
         string log = await _platform.StopAsync("s0", "s1");
 
         output.WriteLine($"time: the stop took {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F1} s");
-        Assert.DoesNotContain("majority", log);
+        // On a slow machine, other silos may have seemed to be down earlier.
+        Assert.DoesNotContain(log.Split('\n'), line => line.Contains("majority", StringComparison.Ordinal)
+            && !line.Contains(" is down: ", StringComparison.Ordinal) && !line.Contains(" reaches no ", StringComparison.Ordinal));
         Assert.Equal(200, await _platform.AskAsync(async client => (await Task.WhenAll(Enumerable.Range(0, 200)
             .Select(i => client.Get<IKeyValueStore>().GetAsync(KeyOf(i))))).Count(row => row is not null)));
         await _platform.ReachAsync("s2", "Degraded");

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Orleans.Raft.KeyValue;
@@ -32,6 +33,8 @@ public sealed partial class TelemetryTests
         listener.Start();
         // Only a silo with scheduled backups has their metrics.
         using var backups = new BackupHealth(BackupSettings.Of(new OrleansRaftSiloOptions { Backup = { To = "any" } }));
+        // The first use of a grain storage creates the metrics of states.
+        RuntimeHelpers.RunClassConstructor(typeof(StateTelemetry).TypeHandle);
         var cluster = new RaftTestCluster();
         await cluster.InitializeAsync();
         try
@@ -54,6 +57,9 @@ public sealed partial class TelemetryTests
         string[] described = [.. Table().Select(row => $"{row.Name} {row.Kind} {row.Unit}").Order(StringComparer.Ordinal)];
         string[] made = [.. instruments.Values.Select(i => $"{i.Name} {KindOf(i)} {i.Unit}").Order(StringComparer.Ordinal)];
         Assert.Equal(made, described);
+        Assert.All(instruments.Values, instrument => Assert.False(string.IsNullOrEmpty(instrument.Description)));
+        Assert.All(instruments.Values.OfType<Histogram<double>>(),
+            seconds => Assert.Contains(0.001, seconds.Advice!.HistogramBucketBoundaries!));
         string[] moved =
         [
             "raft.proposed_batches", "raft.committed_entries", "raft.applied_entries", "raft.read_batches",
@@ -135,7 +141,7 @@ public sealed partial class TelemetryTests
 
     private static string KindOf(Instrument instrument) => instrument.GetType().Name.Split('`')[0] switch
     {
-        "ObservableCounter" => "counter",
+        "ObservableCounter" or "Counter" => "counter",
         "ObservableGauge" => "gauge",
         "Histogram" => "histogram",
         var other => other,
