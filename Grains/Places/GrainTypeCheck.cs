@@ -10,9 +10,6 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 internal sealed class GrainTypeCheck(IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan ManifestTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
-
     private static readonly (GrainType Type, string Class)[] s_grains =
     [
         .. from type in typeof(GrainTypeCheck).Assembly.GetTypes()
@@ -34,12 +31,8 @@ internal sealed class GrainTypeCheck(IServiceProvider services) : ILifecyclePart
         GrainManifest own = manifests.LocalGrainManifest;
         // Orleans began to fetch the manifests several stages ago. Only a silo with a clash waits for late ones, so
         // that a silo which does not answer delays no other start.
-        bool hasClash = s_grains.Any(grain => ClassOf(own, grain.Type) != grain.Class);
-        for (TimeSpan waited = TimeSpan.Zero; hasClash && waited < ManifestTimeout; waited += CheckPeriod)
-        {
-            if (silos.Active.Values.All(manifests.Current.Silos.ContainsKey)) break;
-            await Task.Delay(CheckPeriod, token);
-        }
+        if (s_grains.Any(grain => ClassOf(own, grain.Type) != grain.Class))
+            await ManifestArrival.TryWaitAsync(services, all => silos.Active.Values.All(all.Silos.ContainsKey), token);
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
         {
             foreach ((GrainType type, string storeClass) in s_grains)

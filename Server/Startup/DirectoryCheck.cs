@@ -49,8 +49,8 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
 internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<DirectoryCheck> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan ManifestTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
+    /// <summary>The silos that have not answered in time. The second check does not wait for them again.</summary>
+    private SiloAddress[] _silent = [];
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -65,15 +65,11 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         var silos = services.GetRequiredService<SiloAddresses>();
         SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         // The active silos are alike, so one manifest is enough.
-        for (TimeSpan waited = TimeSpan.Zero;
-            Others() is [_, ..] others && !others.Any(manifests.Current.Silos.ContainsKey); waited += CheckPeriod)
+        if (!await ManifestArrival.TryWaitAsync(
+            services, all => Others() is var others && (others is [] || others.Any(all.Silos.ContainsKey)), token))
         {
-            if (waited >= ManifestTimeout)
-            {
-                LogNotChecked(logger);
-                return;
-            }
-            await Task.Delay(CheckPeriod, token);
+            _silent = Others();
+            LogNotChecked(logger);
         }
         string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
@@ -82,7 +78,7 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
             if (here is not null && there is not null && there != here) throw Refuse(silo, here);
         }
 
-        SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint))];
+        SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint)).Except(_silent)];
     }
 
     private static OrleansConfigurationException Refuse(SiloAddress silo, string here) => new(here == StoreManifest.Own

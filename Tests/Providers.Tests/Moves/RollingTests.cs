@@ -1,6 +1,10 @@
+using System.Collections.Immutable;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
@@ -12,13 +16,81 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class RollingTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("rolling-");
+    private int _step;
 
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
     public async Task Silos_start_before_the_store_has_formed_and_none_starts_with_another_directory()
     {
-        int step = 0;
+        await using InProcessTestCluster cluster = Build(nodes: "Silo_0,Silo_1");
+        await cluster.DeployAsync();
+
+        IServiceProvider first = await DeployAsync(cluster, "Silo_0", step: 1);
+        Assert.True(first.GetRequiredService<LateFormation>().IsAwaited);
+        Assert.Equal(HealthStatus.Healthy,
+            (await first.GetRequiredService<HealthCheckService>()
+                .CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
+        await DeployAsync(cluster, "Silo_1", step: 1);
+        await Wait.UntilAsync(() => Task.FromResult(!first.GetRequiredService<LateFormation>().IsAwaited));
+        Assert.True(first.GetRequiredService<SiloFolder>().HasStore);
+        await first.GetRequiredService<IKeyValueStore>().PutAsync("formed", "yes");
+
+        await AssertAnotherDirectoryIsRefusedAsync(cluster, "Silo_1");
+    }
+
+    [Fact]
+    public async Task A_silo_without_the_store_delays_no_formation_unless_it_is_a_node_and_has_another_directory()
+    {
+        await using InProcessTestCluster cluster = Build(nodes: "Silo_0");
+        await cluster.DeployAsync();
+
+        IServiceProvider first = await DeployAsync(cluster, "Silo_0", step: 1);
+        Assert.False(first.GetRequiredService<LateFormation>().IsAwaited);
+        Assert.True(first.GetRequiredService<SiloFolder>().HasStore);
+
+        await AssertAnotherDirectoryIsRefusedAsync(cluster, "Silo_0");
+    }
+
+    /// <param name="level">Version 0.1.0 shows none, and 0.3.0 shows 2.</param>
+    [Theory]
+    [InlineData(false, null, null, true)]
+    [InlineData(true, null, null, false)]
+    [InlineData(true, "1", null, false)]
+    [InlineData(true, "2", null, false)]
+    [InlineData(true, "3", null, true)]
+    [InlineData(true, "3", StoreManifest.Other, false)]
+    [InlineData(true, "3", StoreManifest.Own, false)]
+    public void A_silo_of_an_earlier_release_lacks_the_store_only_if_it_lacks_the_package(
+        bool hasPackage, string? level, string? directory, bool lacksStore)
+    {
+        var properties = new Dictionary<string, string?>
+        {
+            [WellKnownGrainTypeProperties.FullTypeName] = hasPackage ? typeof(KvGrain).FullName : "Application.KvGrain",
+            [KnowsVersionsAttribute.Property] = level,
+            ["orleans-raft-directory"] = directory,
+        }.Where(one => one.Value is not null).ToImmutableDictionary(one => one.Key, one => one.Value!, StringComparer.Ordinal);
+        var manifest = new GrainManifest(
+            ImmutableDictionary<GrainType, GrainProperties>.Empty.Add(GrainType.Create("kv"), new(properties)), []);
+        Assert.Equal(lacksStore, StoreManifest.LacksStore(manifest));
+    }
+
+    private async Task AssertAnotherDirectoryIsRefusedAsync(InProcessTestCluster cluster, string name)
+    {
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => DeployAsync(cluster, name, step: 5));
+        Assert.Contains("keeps the default grain directory in the store", $"{refusal}");
+        // The test host leaves the refused silo's connections open. An orderly stop would wait 30 s for its answers.
+        await cluster.KillSiloAsync(cluster.Silos.Single());
+    }
+
+    private async Task<IServiceProvider> DeployAsync(InProcessTestCluster cluster, string name, int step)
+    {
+        _step = step;
+        return (await cluster.RestartSiloAsync(cluster.Silos.Single(silo => silo.Name == name)))!.ServiceProvider;
+    }
+
+    private InProcessTestCluster Build(string nodes)
+    {
         var builder = new InProcessTestClusterBuilder(2);
         (builder.Options.ConfigureFileLogging, builder.Options.InitializeClientOnDeploy) = (false, false);
         // The test host would add a directory of its own.
@@ -27,28 +99,15 @@ public sealed class RollingTests : IDisposable
             .SetValue(builder.Options, false);
         builder.ConfigureSilo((own, silo) =>
         {
-            silo.Services.AddHostedService<DirectoryStopper>();
-            if (step == 0) return;
+            // A silo waits for another's manifest as long as for a probe.
+            silo.Services.AddHostedService<DirectoryStopper>().PostConfigure<ClusterMembershipOptions>(
+                membership => membership.ProbeTimeout = membership.MaxProbeTimeout = Wait.Deadline);
+            if (_step == 0) return;
             silo.AddOrleansRaftStore(options => (options.Name, options.Nodes, options.DataDirectory) =
-                (own.SiloName, "Silo_0,Silo_1", Path.Combine(_folder.FullName, own.SiloName)));
-            if (step == 5) silo.UseOrleansRaft();
+                (own.SiloName, nodes, Path.Combine(_folder.FullName, own.SiloName)));
+            silo.Services.PostConfigure<OrleansRaftOptions>(store => store.Client = new() { Timeout = Wait.Deadline });
+            if (_step == 5) silo.UseOrleansRaft();
         });
-        await using InProcessTestCluster cluster = builder.Build();
-        await cluster.DeployAsync();
-
-        step = 1;
-        IServiceProvider first = (await cluster.RestartSiloAsync(cluster.Silos[0]))!.ServiceProvider;
-        Assert.True(first.GetRequiredService<LateFormation>().IsAwaited);
-        Assert.Equal(HealthStatus.Healthy,
-            (await first.GetRequiredService<HealthCheckService>()
-                .CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
-        InProcessSiloHandle second = (await cluster.RestartSiloAsync(cluster.Silos.Single(silo => silo.Name == "Silo_1")))!;
-        await Wait.UntilAsync(() => Task.FromResult(!first.GetRequiredService<LateFormation>().IsAwaited));
-        Assert.True(first.GetRequiredService<SiloFolder>().HasStore);
-        await first.GetRequiredService<IKeyValueStore>().PutAsync("formed", "yes");
-
-        step = 5;
-        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.RestartSiloAsync(second));
-        Assert.Contains("keeps the default grain directory in the store", $"{refusal}");
+        return builder.Build();
     }
 }

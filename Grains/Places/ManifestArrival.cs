@@ -1,0 +1,35 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>Lets a silo that starts wait for the manifests of others, which Orleans fetches in the background.</summary>
+internal static class ManifestArrival
+{
+    private static readonly TimeSpan LeastTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Checks the condition again whenever a manifest arrives, or the membership changes.</summary>
+    /// <returns>False if the time is up. After a crash of all silos, the membership names some that never answer.</returns>
+    public static async Task<bool> TryWaitAsync(
+        IServiceProvider services, Func<ClusterManifest, bool> isEnough, CancellationToken token)
+    {
+        var manifests = services.GetRequiredService<IClusterManifestProvider>();
+        if (isEnough(manifests.Current)) return true;
+        TimeSpan probe = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(probe > LeastTimeout ? probe : LeastTimeout);
+        try
+        {
+            await foreach (ClusterManifest cluster in manifests.Updates.WithCancellation(limit.Token))
+                if (isEnough(cluster)) return true;
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            // Orleans' updates may also end without an exception.
+        }
+        token.ThrowIfCancellationRequested();
+        return isEnough(manifests.Current);
+    }
+}
