@@ -678,4 +678,15 @@ internal enum FaultPoint
     /// matches throughout a query comes exactly once.
     /// </summary>
     QuerySkipsMovedStates,
+
+    /// <summary>
+    /// A clear deletes a state's row although a move has kept one for it. Breaks: a state that was cleared or has expired
+    /// never comes back from a kept row.
+    /// </summary>
+    ClearUncoversKeptRow,
+
+    /// <summary>
+    /// A state's deadline lets the sweep delete its row although a move has kept one for it. Breaks the same rule.
+    /// </summary>
+    ExpiryUncoversKeptRow,
 }

@@ -19,6 +19,10 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     /// </summary>
     public Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? FormerSerializerOf { get; set; }
 
+    /// <summary>The value of <see cref="FormerSerializerOf"/> if the application has set none. It knows two formats, and
+    /// takes any other for one of them.</summary>
+    internal Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? DefaultFormerSerializerOf { get; set; }
+
     /// <summary>The largest serialized state: 1 byte to 256 MiB. Default 32 MiB, so that 16 MiB of binary data also
     /// fit as JSON.</summary>
     public int MaxStateBytes { get; set; } = 32 << 20;

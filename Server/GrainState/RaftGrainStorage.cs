@@ -45,12 +45,16 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
 
     /// <inheritdoc cref="RaftTransactionalStorageFactory.TryDeleteAsync"/>
     public async Task<bool> TryDeleteTransactionalAsync<T>(StateRecord state, CancellationToken token)
-        where T : class, new() =>
-        await states.ReadAsync(state, token) is not { Value: { } bytes } stored
-        || (state.Deserialize<TransactionalStateRecord<T>>(bytes, states.Options)
-            is { PendingStates.Count: 0, Metadata.CommitRecords.Count: 0 }
-            && (await states.ChangeAsync<TransactionalStateRecord<T>>(
-                state, stored.Version, new StateChange(null, StateFacts.None) { KeepsRow = true }, token)).Applied);
+        where T : class, new()
+    {
+        // A state that has only a kept row exists too.
+        await states.AdoptAsync<TransactionalStateRecord<T>>(state, token);
+        return await states.ReadAsync(state, token) is not { Value: { } bytes } stored
+            || (state.Deserialize<TransactionalStateRecord<T>>(bytes, states.Options)
+                is { PendingStates.Count: 0, Metadata.CommitRecords.Count: 0 }
+                && (await states.ChangeAsync<TransactionalStateRecord<T>>(
+                    state, stored.Version, new StateChange(null, StateFacts.None) { KeepsRow = true }, token)).Applied);
+    }
 
     /// <summary>Null unless the caller is the grain itself, in a silo with streams.</summary>
     public IOutbox? OutboxOf(GrainId grain) =>

@@ -18,7 +18,7 @@ internal sealed class SiloStates(
 
     private readonly string _service = ProviderKeys.Part(services.GetCluster().ServiceId);
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
-    private readonly ConcurrentDictionary<string, KeptStates> _kept = [];
+    private readonly ConcurrentDictionary<string, KeptStates<StateRecord>> _kept = [];
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
         new StateRows(services.GetStore(), _service, IsUpgradedAsync, services.GetRequiredService<RecordStore>())
@@ -76,12 +76,15 @@ internal sealed class SiloStates(
             : null;
 
     /// <summary>The rows that a move has kept for the kind's storage.</summary>
-    public KeptStates KeptOf(StateKind kind) => _kept.GetOrAdd(kind.Provider,
-        _ => new KeptStates(new KeptRows(Rows.Store, Rows.Records, kind.Move), Runtime, MoveOf(kind) is not null));
+    public KeptStates<StateRecord> KeptOf(StateKind kind) => _kept.GetOrAdd(kind.Provider,
+        _ => new(new KeptRows(Rows.Store, Rows.Records, kind.Move), SourceKeys.Of, Runtime, MoveOf(kind) is not null));
 
     /// <summary>Whether a state that expires, or is cleared, must leave an empty row.</summary>
-    public async ValueTask<bool> KeepsRowsAsync(StateKind kind, CancellationToken token) =>
-        !OptionsOf(kind)!.DeleteStateOnClear || await KeptOf(kind).HasAnyAsync(token);
+    public async ValueTask<bool> KeepsRowsAsync(StateKind kind, CancellationToken token)
+    {
+        await Moves.RequireNoneAsync(services.GetRequiredKeyedService<GrainStorageName>(kind.Provider).Name, token);
+        return !OptionsOf(kind)!.DeleteStateOnClear || await KeptOf(kind).HasAnyAsync(token);
+    }
 
     /// <summary>Whether no silo that is older than the given release can run any more.</summary>
     public async Task<bool> HasFormatsAsync(Version release, CancellationToken token) =>

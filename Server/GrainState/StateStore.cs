@@ -11,7 +11,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 
     public ProviderRuntime Runtime => states.Runtime;
 
-    public KeptStates Kept => field ??= states.KeptOf(states.KindOf(provider, default, ""));
+    public KeptStates<StateRecord> Kept => field ??= states.KeptOf(states.KindOf(provider, default, ""));
 
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
         ReadAsync(states.AddressOf(provider, state), token);
@@ -20,16 +20,13 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     /// <returns>False if none is kept. Otherwise read the state again.</returns>
     public async ValueTask<bool> AdoptAsync<T>(StateRecord state, CancellationToken token)
     {
+        // Until the move has finished it can add rows, which this silo would learn too late.
+        await states.Moves.RequireNoneAsync(provider, token);
         if (await Kept.FindAsync(state, token) is not { } kept) return false;
         if (await ReadAsync(state, token) is not null) return true;
         T? value = await state.DeserializeAsync<T>(kept.Row.Payload, options, token);
         // A refusal means that the state has got a row meanwhile, or that the kept one was discarded.
-        await ChangeAsync<T>(state, default, ChangeOf(kept.Row.Payload, value) with
-        {
-            KeepsRow = true,
-            IsImport = true,
-            Also = new WritePlan().RequireVersion(kept.Key, kept.Version.Number, Reason.Move),
-        }, token);
+        await ChangeAsync<T>(state, default, kept.AdoptionBy(ChangeOf(kept.Row.Payload, value)), token);
         return true;
     }
 
@@ -62,10 +59,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     private async Task<RecordWrite> PrepareAndChangeAsync(Type stateClass, StateRecord state, StateAddress address,
         RecordVersion expected, StateChange change, CancellationToken token)
     {
-        // Without the empty row, the next read would take the kept row again.
-        if (!change.KeepsRow && (change.Value is null || change.Facts.MayExpire)
-            && await Kept.FindAsync(state, token) is not null)
-            change = change with { KeepsRow = true };
+        change = await Kept.CoverAsync(state, change, token);
         if (change.Value is not null) await states.Indexes.PrepareWriteAsync(stateClass, address.Kind, token);
         try
         {

@@ -64,7 +64,8 @@ internal static class ProviderServices
             options.GrainStorageSerializer ??= provider.GetKeyedService<IGrainStorageSerializer>(name)
                 ?? provider.GetRequiredKeyedService<IGrainStorageSerializer>(
                     UsesOrleansJson(services) ? OrleansRaftStateOptions.JsonSerializerKey : null);
-            options.FormerSerializerOf ??= FormerSerializers.Of(options.GrainStorageSerializer, provider);
+            options.FormerSerializerOf ??=
+                options.DefaultFormerSerializerOf = FormerSerializers.Of(options.GrainStorageSerializer, provider);
         });
     }
 

@@ -24,7 +24,17 @@ internal sealed record KeptRow(string Description, bool IsSpare, byte[] Payload)
 }
 
 /// <summary>A kept row as it was read.</summary>
-internal sealed record StoredKeptRow(byte[] Key, RecordVersion Version, KeptRow Row);
+internal sealed record StoredKeptRow(byte[] Key, RecordVersion Version, KeptRow Row)
+{
+    /// <summary>The write that gives this row to a state that has none. It is refused if this row was discarded.</summary>
+    /// <param name="write">An ordinary write of the payload.</param>
+    public StateChange AdoptionBy(StateChange write) => write with
+    {
+        KeepsRow = true,
+        IsImport = true,
+        Also = new WritePlan().RequireVersion(Key, Version.Number, Reason.Move),
+    };
+}
 
 /// <summary>The rows that one move has kept under their source's keys, because they do not show their grains.</summary>
 /// <remarks>Invariant: a row's scheme is noted before the row is written, and rows are added only while the move
@@ -60,13 +70,15 @@ internal sealed class KeptRows(IKeyValueStore store, RecordStore records, MoveKe
     public async Task<bool> TryDeleteAsync(StoredKeptRow kept, CancellationToken token) =>
         (await records.ClearAsync(kept.Key, kept.Version, delete: true, token)).Applied;
 
+    public IAsyncEnumerable<byte[]> ListKeysAsync(CancellationToken token) => store
+        .ScanAsync(KeyRange.Prefix(move.Of("kept/")), new ScanOptions { KeysOnly = true }, token)
+        .Select(row => row.Key.ToArray());
+
     public async IAsyncEnumerable<StoredKeptRow> ListAsync([EnumeratorCancellation] CancellationToken token)
     {
-        await foreach (KeyValueEntry[] page in store
-            .ScanAsync(KeyRange.Prefix(move.Of("kept/")), new ScanOptions { KeysOnly = true }, token).Chunk(32))
+        await foreach (byte[][] page in ListKeysAsync(token).Chunk(32))
         {
-            foreach (StoredKeptRow? kept in await Together.AllAsync(
-                page.Select(row => ReadAsync(row.Key.ToArray(), token))))
+            foreach (StoredKeptRow? kept in await Together.AllAsync(page.Select(key => ReadAsync(key, token))))
                 if (kept is not null) yield return kept;
         }
     }

@@ -17,6 +17,9 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     /// <summary>Runs just before a transaction is sent.</summary>
     public Action<StoreTransaction> BeforeCommit { get; set; } = _ => { };
 
+    /// <summary>Runs when a scan is asked for.</summary>
+    public Action BeforeScan { get; set; } = () => { };
+
     /// <summary>The limit that the store reports. With the default, a few kilobytes make several chunks.</summary>
     public int MaxValueBytes { get; init; } = 1000;
 
@@ -51,12 +54,16 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
 
     /// <summary>Forces linearizable scans, so that a single sweep for orphaned chunks sees every marker row.</summary>
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-        ScanOptions options, CancellationToken cancellationToken) => store
-        .ScanAsync(start, end, options with { Consistency = Consistency.Linearizable }, cancellationToken).Select(row =>
-        {
-            ScannedRows++;
-            return row;
-        });
+        ScanOptions options, CancellationToken cancellationToken)
+    {
+        BeforeScan();
+        return store.ScanAsync(start, end, options with { Consistency = Consistency.Linearizable }, cancellationToken)
+            .Select(row =>
+            {
+                ScannedRows++;
+                return row;
+            });
+    }
 
     public IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from, CancellationToken cancellationToken) =>
         store.WatchAsync(range, from, cancellationToken).Select(change =>

@@ -1,7 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Migration;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -169,6 +173,29 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
             () => new RowKeeper(_stages, Plain, _other, hasFormats: false)
                 .KeepAsync(row, isSpare: false, writes: true, default));
         Assert.Contains("kv upgrade finish", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_storage_without_kept_rows_serves_while_it_cannot_look_for_new_ones()
+    {
+        var time = new VirtualTime();
+        var store = new InterceptedStore(_cluster.Store);
+        var rows = new KeptRows(store, new RecordStore(store), _stages.Keys);
+        KeptStates<StateRecord> running = Start();
+        Assert.False(await running.HasAnyAsync(default));
+
+        store.BeforeScan = () => throw new UnavailableException("The test has cut the connection.");
+        time.Advance(TimeSpan.FromMinutes(1));
+        Assert.False(await running.HasAnyAsync(default));
+        // A silo that has never had an answer must not take a state for missing.
+        await Assert.ThrowsAsync<UnavailableException>(async () => await Start().HasAnyAsync(default));
+
+        store.BeforeScan = () => { };
+        await rows.NoteSchemeAsync(SourceKeys.Redis, default);
+        time.Advance(TimeSpan.FromMinutes(1));
+        Assert.True(await running.HasAnyAsync(default));
+
+        KeptStates<StateRecord> Start() => new(rows, SourceKeys.Of, new(time, TaskScheduler.Default, () => 0), isMoving: false);
     }
 
     public object? GetService(Type serviceType) => _cluster.Silo.GetService(serviceType);

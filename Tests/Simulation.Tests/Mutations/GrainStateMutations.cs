@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Deliberate bugs in grain state, which the simulator must find.</summary>
+/// <summary>Deliberate bugs in grain state. The simulator must find most of them.</summary>
 public sealed class GrainStateMutations
 {
     [Fact]
@@ -32,4 +32,12 @@ public sealed class GrainStateMutations
     [Fact]
     public void Detects_events_that_are_appended_again_after_a_lost_answer() => Mutation.IsFound(
         FaultPoint.AppendForgetsLostAnswer, "its writer was told to repeat it", Mutation.Simulate(firstSeed: 1));
+
+    [Fact]
+    public void Detects_a_cleared_state_that_returns_from_a_kept_row() => Mutation.IsFound(
+        FaultPoint.ClearUncoversKeptRow, "a grain reads 'old' instead of ''", KeptRowRun.Check);
+
+    [Fact]
+    public void Detects_an_expired_state_that_returns_from_a_kept_row() => Mutation.IsFound(
+        FaultPoint.ExpiryUncoversKeptRow, "a grain reads 'old' instead of ''", KeptRowRun.Check);
 }
