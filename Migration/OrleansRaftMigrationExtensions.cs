@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
@@ -15,10 +16,17 @@ public static class OrleansRaftMigrationExtensions
 
     /// <summary>
     /// Moves the states of a grain storage into the store. Once all silos have this line, writes go to the store, and
-    /// reads fall through to the other storage. Reminders move together with the default storage.
+    /// reads fall through to the other storage. Reminders move together with the default storage. If the settings
+    /// <c>OrleansRaft:Copy:NAME</c> name a source, the remaining states are copied in the background.
     /// </summary>
-    public static ISiloBuilder MoveIntoOrleansRaft(this ISiloBuilder builder, string name = Default) =>
+    /// <exception cref="OrleansConfigurationException">One of those settings is wrong.</exception>
+    public static ISiloBuilder MoveIntoOrleansRaft(this ISiloBuilder builder, string name = Default)
+    {
         AddMove(builder, name, MoveDirection.In);
+        if (CopySettings.Read(builder.Configuration, name) is not { } settings) return builder;
+        builder.Services.AddSingleton(new CopySection(settings.Path));
+        return builder.CopyIntoOrleansRaft(_ => settings.Source, settings.Options, name);
+    }
 
     /// <summary>
     /// Moves the store's states into another grain storage of the same name. Once all silos have this line, writes go
@@ -66,8 +74,9 @@ public static class OrleansRaftMigrationExtensions
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainStorage)
             && name.Equals(service.ServiceKey)) is not { } other) return;
         services.AddSingleton<IArrivingStates>(provider => provider.GetRequiredKeyedService<MoveStages>(name));
-        // A cleared state keeps a row, so that reads do not fall through to its old value.
-        services.AddStateStore(name, options => options.DeleteStateOnClear = false);
+        services.AddStateStore(name, configure: null);
+        // A cleared state keeps a row, whatever the application sets, so that reads do not fall through to its old value.
+        services.PostConfigure<OrleansRaftGrainStorageOptions>(name, options => options.DeleteStateOnClear = false);
         services.AddKeyedSingleton(name, (provider, _) =>
         {
             var storage = (IGrainStorage)(other.KeyedImplementationInstance

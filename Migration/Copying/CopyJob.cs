@@ -5,6 +5,7 @@ using Orleans.Raft.Server;
 namespace Orleans.Raft.Migration;
 
 /// <summary>Copies a storage's states into the store, on one silo at a time, until a copy is complete.</summary>
+/// <remarks>Each silo's start asks for one more copy, because it may bring another source or other options.</remarks>
 internal sealed class CopyJob(
     IServiceProvider services, string name, Func<IServiceProvider, StateSource> source, CopyOptions options)
     : Job($"copy-{name}", ShortPause)
@@ -14,13 +15,20 @@ internal sealed class CopyJob(
     /// <summary>Each run reads the whole source, and most problems need a person.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromMinutes(10);
 
-    /// <summary>A copy from before this silo's start may have had another source or other options.</summary>
-    private readonly DateTimeOffset _started = services.GetRequiredService<ProviderRuntime>().Now;
+    private bool _hasAsked;
 
     private StateSource Source => field ??= source(services);
 
+    /// <summary>The grain storage.</summary>
+    public string Storage => name;
+
     public override void Check()
     {
+        if (services.GetServices<Job>().OfType<CopyJob>().Count(job => job.Storage == name) > 1)
+        {
+            throw new InvalidOperationException($"The grain storage '{name}' has two sources. Keep one call of "
+                + $"CopyIntoOrleansRaft, or the setting {CopySection.Path}:{name}.");
+        }
         if (services.GetKeyedService<MoveStages>(name) is { Direction: MoveDirection.In }) return;
         throw new InvalidOperationException(
             $"CopyIntoOrleansRaft needs MoveIntoOrleansRaft for the grain storage '{name}'. Add that.");
@@ -30,24 +38,25 @@ internal sealed class CopyJob(
     {
         var stages = services.GetRequiredKeyedService<MoveStages>(name);
         Pause = ShortPause;
+        HasEnded = await stages.HaveArrivedAsync(token);
+        if (HasEnded) return;
+        if (!_hasAsked) await stages.NoteCopyDueAsync(isDue: true, token);
+        _hasAsked = true;
         if (await stages.IsPreparedAsync(token)) throw new JobWaitsException("The move has not begun.");
         Pause = 5 * ShortPause;
+        // This silo stays ready after a complete copy, because the silo that makes the next one may stop for good.
+        if (!await stages.IsCopyDueAsync(token)) return;
         var turns = new JobTurns(stages.Store, "moves");
         await turns.TryAloneAsync($"{stages.Keys.Service} {stages.Keys.Provider}", async holding =>
         {
-            HasEnded = await stages.HaveArrivedAsync(holding)
-                || await stages.Rows.ReadAccountAsync(holding) is { Phase: "complete" } last && last.At >= _started;
-            if (HasEnded) return;
+            if (!await stages.IsCopyDueAsync(holding)) return;
             await services.GetRequiredService<SiloStates>().UseNewestFormatsAsync("CopyIntoOrleansRaft", holding);
             CopyReport report =
                 await services.GetRequiredKeyedService<GrainStateMove>(name).CopyInAsync(Source, options, holding);
-            (HasEnded, Pause) = (report.IsComplete, LongPause);
-            if (!report.IsComplete)
-            {
-                throw new InvalidOperationException(
-                    $"The copy into the grain storage '{name}' is not complete; 'kv moves' shows "
-                    + $"all problems. {string.Concat(report.Problems.Take(1))}");
-            }
+            if (report.IsComplete) return;
+            Pause = LongPause;
+            throw new InvalidOperationException($"The copy into the grain storage '{name}' is not complete; 'kv moves' "
+                + $"shows all problems. {string.Concat(report.Problems.Take(1))}");
         }, token);
     }
 }

@@ -5,6 +5,8 @@ namespace Orleans.Raft.Migration;
 /// <summary>How <see cref="GrainStateMove"/> copies.</summary>
 public sealed class CopyOptions
 {
+    internal const int MostParallelism = 10_000;
+
     /// <summary>Whether to compare only, and write nothing.</summary>
     public bool IsDryRun { get; init; }
 
@@ -22,7 +24,8 @@ public sealed class CopyOptions
 
     /// <summary>
     /// Whether a copy into the store can be complete although the source lists no state, or lacks some that grains have
-    /// read from the provider. Both usually mean that the source is not that provider's database. Default false.
+    /// read from the provider or that an earlier copy has kept. These usually mean that a source is not that provider's
+    /// database. Default false.
     /// </summary>
     public bool TrustsSource { get; init; }
 
@@ -40,7 +43,12 @@ public sealed class CopyOptions
 /// <summary>A stored state that does not show which grain it belongs to.</summary>
 /// <param name="Description">The state as the provider names it.</param>
 /// <param name="Candidates">The likely grains; empty if no grain class has such a state.</param>
-public sealed record UnclearState(string Description, IReadOnlyList<GrainId> Candidates);
+public sealed record UnclearState(string Description, IReadOnlyList<GrainId> Candidates)
+{
+    /// <summary>Whether this is a row that an earlier copy has kept, and that the source no longer has. It has no
+    /// candidates, and is deleted if <see cref="CopyOptions.Choose"/> returns none.</summary>
+    public bool IsGone { get; init; }
+}
 
 /// <summary>A row of the source that the store keeps under the source's key. A grain gets it when it first reads the state.
 /// </summary>

@@ -24,7 +24,8 @@ internal sealed class CopyRun(
         IKeyValueStore store = stages.Store;
         if (!options.IsDryRun)
         {
-            byte[] placeKey = stages.Keys.Of($"place/{source}");
+            // Version 0.3.0 has its places below "place/". It has kept no rows on its way there, so they do not count.
+            byte[] placeKey = stages.Keys.Of($"resume/{source}");
             string? after = await store.GetAsync(placeKey, default, token) is { } row
                 ? RowFormat.Read(placeKey, row, reader => reader.ReadString())
                 : null;
@@ -63,6 +64,7 @@ internal sealed class CopyRun(
     private async Task VisitAsync(ListedState listed, bool writes, CancellationToken token)
     {
         if (!writes) tally.NoteListed(listed);
+        if (!writes && listed.Row is not null) keeper.NoteListed(listed.Row);
         bool isKeptToo = !MovesIn && !writes && listed.Row is { } row && await keeper.NoteInTargetAsync(row, token);
         switch (owners.Find(listed))
         {

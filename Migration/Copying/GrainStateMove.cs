@@ -22,6 +22,8 @@ public sealed class GrainStateMove
     internal GrainStateMove(IServiceProvider services, string name) =>
         (_services, _name, _stages) = (services, name, services.GetRequiredKeyedService<MoveStages>(name));
 
+    private DateTimeOffset Now => _services.GetRequiredService<ProviderRuntime>().Now;
+
     /// <summary>Whether all silos have taken part in the move, so that it has begun.</summary>
     public Task<bool> HasBegunAsync(CancellationToken cancellationToken = default) =>
         _stages.HasBegunAsync(cancellationToken);
@@ -45,6 +47,7 @@ public sealed class GrainStateMove
             return await CopyAsync(source, MoveDirection.In, options, cancellationToken);
         // An earlier comparison no longer counts, even if this copy never ends.
         await _stages.NoteComparedAsync(isComplete: false, cancellationToken);
+        await _stages.Rows.WriteAccountAsync(new CopyReport().ToAccount("copying", Now), cancellationToken);
         CopyReport report;
         try
         {
@@ -110,15 +113,15 @@ public sealed class GrainStateMove
     private async Task NoteAsync(CopyReport report, CancellationToken token)
     {
         await _stages.NoteComparedAsync(report.IsComplete, token);
-        await _stages.Rows.WriteAccountAsync(report.ToAccount(
-            report.IsComplete ? "complete" : "incomplete", _services.GetRequiredService<ProviderRuntime>().Now), token);
+        await _stages.Rows.WriteAccountAsync(report.ToAccount(report.IsComplete ? "complete" : "incomplete", Now), token);
+        if (report.IsComplete) await _stages.NoteCopyDueAsync(isDue: false, token);
     }
 
     private async Task<CopyReport> CopyAsync(
         StateSource other, MoveDirection direction, CopyOptions options, CancellationToken token)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Parallelism, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Parallelism, 10_000);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Parallelism, CopyOptions.MostParallelism);
         if (direction != _stages.Direction)
         {
             throw new InvalidOperationException(
@@ -158,10 +161,12 @@ public sealed class GrainStateMove
         if (_stages.Direction == MoveDirection.In)
         {
             tally.Expect(await ReadSample.ReadAsync(_stages.Store, _stages.Rows, token));
+            await keeper.ExpectEarlierRowsAsync(token);
             await RunAsync(other, skipsOwn: false);
             if (!options.TrustsSource && DoubtAbout(other, tally) is { } doubt)
                 tally.Fail($"{doubt} Check that it is the provider's database, and the service id. If they are right, "
                     + "set TrustsSource.");
+            else await keeper.CheckEarlierRowsAsync(options, tally, token);
             return tally.Report;
         }
         await RunAsync(other, skipsOwn: true);
@@ -177,7 +182,7 @@ public sealed class GrainStateMove
         Task RunAsync(StateSource source, bool skipsOwn) =>
             new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally) { SkipsOwn = skipsOwn }.RunAsync(
                 after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
-                $"{_stages.Direction}/{source.GetType().Name}", token);
+                $"{_stages.Direction}/{source.Name}", token);
     }
 
     /// <returns>Why the source may lack states of the provider; null if nothing says so.</returns>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.IO.Hashing;
 using System.Reflection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
@@ -15,6 +16,9 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
     private readonly ConcurrentDictionary<string, bool> _schemes = [];
     private readonly ConcurrentDictionary<string, bool> _inTarget = [];
 
+    /// <summary>The hashes of the keys that earlier copies have kept, and that the source has not listed so far.</summary>
+    private readonly HashSet<ulong> _unlisted = [];
+
     // Orleans' providers have no common way to tell their serializer, but each holds it in a field.
     private readonly IGrainStorageSerializer? _theirs = other.GetType()
         .GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
@@ -25,7 +29,11 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
     /// <exception cref="InvalidOperationException">No grain could get the row from the store.</exception>
     public async Task<PairOutcome> KeepAsync(ListedState listed, bool isSpare, bool writes, CancellationToken token)
     {
-        if (await listed.Row!.ReadAsync(token) is not [_, ..] payload) return PairOutcome.Missing;
+        if (await listed.Row!.ReadAsync(token) is not [_, ..] payload)
+        {
+            if (writes) await ForgetAsync(listed.Row, token);
+            return PairOutcome.Missing;
+        }
         RequireReadable(payload);
         byte[] key = _rows.KeyOf(listed.Row.Key);
         StoredKeptRow? kept = await _rows.ReadAsync(key, token);
@@ -42,10 +50,45 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
             : PairOutcome.Equal;
     }
 
-    /// <summary>Removes what an earlier copy has kept of a row that is now left behind.</summary>
+    /// <summary>Removes what an earlier copy has kept of a row that is now empty, or left behind.</summary>
     public async Task ForgetAsync(SourceRow row, CancellationToken token)
     {
         if (await _rows.ReadAsync(_rows.KeyOf(row.Key), token) is { } kept) await _rows.TryDeleteAsync(kept, token);
+    }
+
+    /// <summary>Call this before the source is listed.</summary>
+    public async Task ExpectEarlierRowsAsync(CancellationToken token)
+    {
+        await foreach (byte[] key in _rows.ListKeysAsync(token)) _unlisted.Add(XxHash3.HashToUInt64(key));
+    }
+
+    public void NoteListed(SourceRow row)
+    {
+        lock (_unlisted)
+            if (_unlisted.Count > 0) _unlisted.Remove(XxHash3.HashToUInt64(_rows.KeyOf(row.Key)));
+    }
+
+    /// <summary>
+    /// Accounts for the rows that an earlier copy has kept, and that this source lacks. Their states were cleared or have
+    /// expired since, or one of the two sources is not the provider's database. Only the application can tell.
+    /// </summary>
+    public async Task CheckEarlierRowsAsync(CopyOptions copy, CopyTally tally, CancellationToken token)
+    {
+        if (_unlisted.Count == 0) return;
+        await foreach (byte[] key in _rows.ListKeysAsync(token))
+        {
+            if (!_unlisted.Contains(XxHash3.HashToUInt64(key)) || await _rows.ReadAsync(key, token) is not { } kept) continue;
+            if (copy.Choose?.Invoke(new UnclearState(kept.Row.Description, []) { IsGone = true })?.Any() == false)
+            {
+                if (copy.IsDryRun || await _rows.TryDeleteAsync(kept, token)) continue;
+            }
+            else if (copy.TrustsSource)
+            {
+                continue;
+            }
+            tally.Fail($"The state {kept.Row.Description}: an earlier copy has kept it, but this source does not have it. "
+                + "Leave it behind with Choose, or set TrustsSource to keep it.");
+        }
     }
 
     /// <summary>Notes that the target of a move out has a row.</summary>
@@ -73,7 +116,8 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
             throw new InvalidOperationException("it must be kept under the source's key, which version 0.3.0 cannot read. "
                 + "Upgrade all silos, run 'kv upgrade finish', and copy again");
         }
-        if (options.FormerSerializerOf?.Invoke(payload) is not null) return;
+        if (options.FormerSerializerOf != options.DefaultFormerSerializerOf
+            && options.FormerSerializerOf?.Invoke(payload) is not null) return;
         IGrainStorageSerializer ours = options.GrainStorageSerializer;
         if (ours.GetType() == _theirs?.GetType() || (IsUsual(ours) && IsUsual(_theirs))) return;
         throw new InvalidOperationException("it must be kept as the provider has serialized it "

@@ -19,6 +19,9 @@ public abstract class StateSource
     /// <summary>A provider that has never held states of this service.</summary>
     public static StateSource Empty { get; } = new GrainSource(AsyncEnumerable.Empty<GrainId>());
 
+    /// <summary>Sources of one name understand each other's <see cref="StatePage.Place"/>.</summary>
+    internal virtual string Name => GetType().Name;
+
     /// <summary>The table <c>OrleansStorage</c> of Orleans' ADO.NET storage. The driver must take <c>@name</c> for a
     /// parameter.</summary>
     public static StateSource AdoNet(DbDataSource database) =>

@@ -80,6 +80,14 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         ? Store.PutAsync(Rows.ComparedKey, Present, cancellationToken: token)
         : Store.DeleteAsync(Rows.ComparedKey, cancellationToken: token);
 
+    /// <summary>Notes whether the background copy has work. Only a complete copy ends that.</summary>
+    public Task NoteCopyDueAsync(bool isDue, CancellationToken token) => isDue
+        ? Store.PutAsync(Keys.Of("due"), Present, cancellationToken: token)
+        : Store.DeleteAsync(Keys.Of("due"), cancellationToken: token);
+
+    public async Task<bool> IsCopyDueAsync(CancellationToken token) =>
+        await Store.GetAsync(Keys.Of("due"), default, token) is not null && !await HaveArrivedAsync(token);
+
     /// <summary>Runs the steps after a write. Their failure must not say that nothing was changed.</summary>
     public static async Task<T> AfterWriteAsync<T>(Func<Task<T>> steps)
     {

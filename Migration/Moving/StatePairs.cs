@@ -47,6 +47,9 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
                 return (PairOutcome.Newer, version, null);
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
             var proof = new StateProof<T>(state, theirs, () => ReadOtherAsync<T>(state, token), states.Options);
+            // The provider knows better than a kept row, so an empty row must cover that.
+            evenIfEqual |= isForGrain && own is null && !theirs.RecordExists
+                && await states.Kept.FindAsync(state, token) is not null && !await stages.HaveArrivedAsync(token);
             if (!evenIfEqual && (own?.Value is { } bytes
                 ? theirs.RecordExists && await ReadsBackAsync(proof, bytes, token)
                 : !theirs.RecordExists))

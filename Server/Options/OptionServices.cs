@@ -20,7 +20,7 @@ internal static class OptionServices
     {
         if (builder.Services.Has<SiloOptionsReader>()) return;
         builder.AddSecurity();
-        var reader = new SiloOptionsReader(builder.Configuration);
+        var reader = new SiloOptionsReader(builder.Configuration, builder.Services);
         builder.Services.AddSingleton(reader).AddSingleton<IValidateOptions<OrleansRaftSiloOptions>>(reader);
         builder.Services.ConfigureFirst<OrleansRaftSiloOptions>(reader.Configure);
     }

@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Reads and checks a silo's options. Unlike .NET's binder it reports all bad values at once.</summary>
-internal sealed class SiloOptionsReader(IConfiguration configuration)
+internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCollection? services = null)
     : IConfigureOptions<OrleansRaftSiloOptions>, IValidateOptions<OrleansRaftSiloOptions>
 {
     /// <summary>The <c>Silo</c> program needs neither of the last two.</summary>
@@ -20,8 +21,9 @@ internal sealed class SiloOptionsReader(IConfiguration configuration)
                 options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(setting.Key, text, rule));
         }
         BackupOptionsReader.Read(section, options);
-        options.ReadProblems.AddRange(DescribeUnknownKeys(section,
-            [.. BackupOptionsReader.Keys, .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key)]));
+        options.ReadProblems.AddRange(CopySection.DescribeUnread(configuration, services));
+        options.ReadProblems.AddRange(DescribeUnknownKeys(section, [.. BackupOptionsReader.Keys,
+            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key]));
     }
 
     public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options) =>

@@ -80,7 +80,7 @@ internal sealed class MovesCommand : ShellCommand
                 $"storage={StateWords.Name(keys.Provider)} service={StateWords.Name(keys.Service)} stage={stage} "
                 + (account is null ? "copy=none" : $"copy={account.Phase} at={account.At:s}Z "
                     + string.Join(' ', account.Counts.Select(count => $"{count.Name}={count.Count}"))));
-            foreach (string problem in account?.Problems ?? []) context.Output.Line($"  problem={Field(problem)}");
+            foreach (string problem in account?.Problems ?? []) context.Output.Line($"  problem={Sentence(problem)}");
         }
         context.Output.Line($"({found.Count} rows)");
     }
@@ -107,7 +107,7 @@ internal sealed class MovesCommand : ShellCommand
             return;
         }
         foreach ((string description, bool isSpare, int bytes) in rows)
-            context.Output.Line($"row={Field(description)} grain={Owner(isSpare)} bytes={bytes}");
+            context.Output.Line($"grain={Owner(isSpare)} bytes={bytes} row={Sentence(description)}");
         context.Output.Line($"({rows.Length} rows)");
 
         static string Owner(bool isSpare) => isSpare ? "known" : "unknown";
@@ -127,5 +127,6 @@ internal sealed class MovesCommand : ShellCommand
         else context.Output.Line($"discarded={count}");
     }
 
-    private static string Field(string text) => Fields.Of(System.Text.Encoding.UTF8.GetBytes(text));
+    /// <summary>The last value of a line may have spaces. Control characters are still escaped.</summary>
+    private static string Sentence(string text) => ByteText.Escape(System.Text.Encoding.UTF8.GetBytes(text));
 }

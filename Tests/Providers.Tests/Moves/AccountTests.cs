@@ -1,8 +1,13 @@
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Persistence;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Server;
 using Orleans.Storage;
 using StackExchange.Redis;
 
@@ -127,10 +132,75 @@ public sealed class AccountTests
         await using var cluster = new MovingCluster();
         await cluster.DeployAsync(silo => Move(silo, other));
         Assert.True((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
-        IAsyncEnumerable<GrainId> broken = AsyncEnumerable.Range(0, 1).Select(GrainId (_) => throw new IOException("unplugged"));
+        IAsyncEnumerable<GrainId> broken =
+            AsyncEnumerable.Range(0, 1).Select(GrainId (_) => throw new IOException("It is\u001b\nunplugged."));
         await Assert.ThrowsAsync<IOException>(() => cluster.Move.CopyInAsync(StateSource.Grains(broken)));
-        Assert.Matches("copy=incomplete.*\n  problem=.*unplugged", await cluster.RunAsync("moves"));
+        string[] shown = (await cluster.RunAsync("moves")).Split('\n');
+        Assert.Contains("copy=incomplete", shown[0]);
+        Assert.Equal(@"  problem=The copy has stopped. It is\x1b\nunplugged.", shown[1]);
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
+    }
+
+    [RedisFact]
+    public async Task A_row_in_a_format_of_the_application_is_kept_only_if_its_serializer_is_named()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        Action<ISiloBuilder> before = silo =>
+        {
+            other.AddTo(silo, "Default");
+            silo.Services.Configure<RedisStorageOptions>("Default", redis => redis.GrainStorageSerializer = new MarkedJson());
+        };
+        Action<ISiloBuilder> move = silo => silo.MoveIntoOrleansRaft();
+        Action<ISiloBuilder> named = silo => silo.Services.Configure<OrleansRaftGrainStorageOptions>("Default",
+            options => options.FormerSerializerOf = stored => stored.Span[0] == MarkedJson.Mark ? new MarkedJson() : null);
+        await cluster.DeployAsync(before);
+        await cluster.Grains.GetGrain<IMadeNote>(1).Write("old");
+
+        await cluster.DeployAsync(before + move);
+        await AssertRefusedAsync(cluster, other.Source, "(MarkedJson), which the store's StateJson may not read");
+        await cluster.DeployAsync(before + move + named);
+        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Kept: 1 });
+        await cluster.Move.FinishAsync();
+        await cluster.DeployAsync(named);
+        Assert.Equal("old", await cluster.Grains.GetGrain<IMadeNote>(1).Read());
+    }
+
+    /// <summary>That release has given the row of a generic grain to an ordinary one, and has said "complete".</summary>
+    [PostgresFact]
+    public async Task A_move_that_the_third_release_has_compared_finishes_only_after_a_copy_with_an_account()
+    {
+        const string Json = "eyIkaWQiOiIxIiwiJHR5cGUiOiJPcmxlYW5zLlJhZnQuUHJvdmlkZXJzLlRlc3RzLlRleHROb3RlLCBPcmxlYW5zLlJhZnQuUHJv"
+            + "dmlkZXJzLlRlc3RzIiwiVGV4dCI6";
+        (string Key, string Value)[] written =
+        [
+            ("grains/{0}/Default/twinnote/twin/5a8/cleared", "A1S3/Na6cYZY"),
+            ("grains/{0}/Default/twinnote/twin/6b6/north", $"ATJzjI2Qj5K2{Json}Im5vcnRoIn0="),
+            ("grains/{0}/Default/twinnote/twin/981/south", $"AagojI2Qj5K2{Json}InNvdXRoIn0="),
+            ("layouts/{0}", "Ag=="), ("moves/{0}/Default/compared", "MQ=="), ("moves/{0}/Default/stage", "Ag=="),
+        ];
+        await using OtherStorage other = await OtherStorage.StartPostgresAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => other.AddTo(silo, "Default"));
+        foreach (IAnyNote note in Notes()) await note.Write($"{note.GetGrainId().Key}");
+        string service = ProviderKeys.Part(cluster.Silo.GetCluster().ServiceId);
+        foreach ((string key, string value) in written)
+        {
+            await cluster.Silo.GetRequiredService<IKeyValueStore>().PutAsync(
+                ProviderKeys.Encode(ProviderKeys.Root + key.Replace("{0}", service)), Convert.FromBase64String(value));
+        }
+
+        await cluster.DeployAsync(silo => Move(silo, other));
+        Assert.Contains("stage=moving copy=none", await cluster.RunAsync("moves"));
+        Assert.Contains("needs a complete copy", await cluster.RunAsync("moves finish Default"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
+        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Kept: 3 });
+        await cluster.Move.FinishAsync();
+        await cluster.DeployAsync(_ => { });
+        Assert.Equal(["north", "south", null], (IEnumerable<string?>)await Task.WhenAll(Notes().Select(note => note.Read())));
+
+        IAnyNote[] Notes() => [cluster.Grains.GetGrain<ITwinNote>("north"), cluster.Grains.GetGrain<ITwinNote<int>>("south"),
+            cluster.Grains.GetGrain<ITwinNote>("cleared")];
     }
 
     private static void Move(ISiloBuilder silo, OtherStorage other, bool binary = false)
@@ -149,6 +219,16 @@ public sealed class AccountTests
         }
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
         Assert.Matches("copy=incomplete.*\n  problem=", await cluster.RunAsync("moves"));
+    }
+
+    /// <summary>Its first byte is one with which Orleans' binary format can begin too, and so can Protocol Buffers.</summary>
+    private sealed class MarkedJson : IGrainStorageSerializer
+    {
+        public const byte Mark = 8;
+
+        public BinaryData Serialize<T>(T? input) => new((byte[])[Mark, .. JsonSerializer.SerializeToUtf8Bytes(input)]);
+
+        public T? Deserialize<T>(BinaryData input) => JsonSerializer.Deserialize<T>(input.ToMemory().Span[1..]);
     }
 
     private sealed class PlainJson : IGrainStorageSerializer

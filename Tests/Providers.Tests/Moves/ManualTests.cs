@@ -58,7 +58,7 @@ public sealed class ManualTests : IAsyncLifetime
         var model = new NoteModel();
         await using (OtherStorage other = await start())
         {
-            _settings = new(ManualStep.Before, 0, _ports, _folder.FullName, other.Connection!, binary);
+            _settings = new(ManualStep.Before, 0, _ports, _folder.FullName, other.Connection, binary);
             await StartAllAsync(ManualStep.Before);
             using IHost client = await ConnectAsync();
             var grains = client.Services.GetRequiredService<IGrainFactory>();
@@ -85,14 +85,11 @@ public sealed class ManualTests : IAsyncLifetime
         await last.StopAsync();
     }
 
+    /// <summary>A report of "complete" does not last, because the start of the last silo may bring one more copy.</summary>
     private static async Task FinishAsync(IServiceProvider client)
     {
-        string shown = "";
-        await Wait.UntilAsync(
-            async () => (shown = await SharedCluster.RunAsync(client, "moves")).Split("complete ").Length == 3);
-        Assert.DoesNotContain("incomplete", shown);
         foreach (string storage in new[] { "Default", MovingSilo.News })
-            Assert.Equal("OK", await SharedCluster.RunAsync(client, $"moves finish {storage}"));
+            await Wait.UntilAsync(async () => await SharedCluster.RunAsync(client, $"moves finish {storage}") == "OK");
     }
 
     private Task StartAsync(ManualStep step, int number)

@@ -52,6 +52,8 @@ public sealed class MoveTests
                 await Assert.ThrowsAsync<InvalidOperationException>(() => early.CopyInAsync(other.Source));
             }
             await cluster.RestartSiloAsync(silo);
+            // Until a silo has heard of the restart, it sends calls to the old address.
+            await Wait.UntilAsync(() => Task.FromResult(cluster.Silos.All(KnowsAllSilos)));
             await CheckAsync();
         }
         while (!await Move.HasBegunAsync()) await WriteManyAsync();
@@ -60,6 +62,10 @@ public sealed class MoveTests
         while (!copy.IsCompleted);
         Assert.True((await copy).IsComplete, $"{await copy}");
         await CheckAsync();
+
+        bool KnowsAllSilos(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<ISiloStatusOracle>()
+            .GetApproximateSiloStatuses(onlyActive: true).Keys.ToHashSet()
+            .SetEquals(cluster.Silos.Select(other => other.SiloAddress));
 
         Task WriteManyAsync() => Task.WhenAll(Enumerable.Range(0, 30).Select(
             number => WriteAsync(Grains.GetGrain<IIntegerNote>(number), $"{Guid.NewGuid()}")));
@@ -189,7 +195,7 @@ public sealed class MoveTests
 
     private async Task<InProcessTestCluster> StartAsync(int silos)
     {
-        _cluster = SharedCluster.Build(silos, silo => _deployment(silo.UseTransactions()), _ => { });
+        _cluster = SharedCluster.Build(silos, silo => _deployment(MovingCluster.Patient(silo).UseTransactions()), _ => { });
         await _cluster.DeployAsync();
         return _cluster;
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Raft.Migration;
 using Orleans.TestingHost;
 
@@ -10,13 +11,19 @@ internal sealed class MovingCluster : IAsyncDisposable
     private readonly InProcessTestCluster _cluster;
     private Action<ISiloBuilder> _deployment = _ => { };
 
-    public MovingCluster() => _cluster = SharedCluster.Build(1, silo => _deployment(silo), _ => { });
+    public MovingCluster() => _cluster = SharedCluster.Build(1, silo => _deployment(Patient(silo)), _ => { });
 
     public IServiceProvider Silo => _cluster.Silos[^1].ServiceProvider;
 
     public IGrainFactory Grains => Silo.GetRequiredService<IGrainFactory>();
 
     public GrainStateMove Move => Silo.GetRequiredService<GrainStateMove>();
+
+    /// <summary>Raises Orleans' timeouts, which a slow machine could reach.</summary>
+    public static ISiloBuilder Patient(ISiloBuilder silo) => silo
+        .Configure<SiloMessagingOptions>(calls => calls.ResponseTimeout = Wait.Deadline)
+        .Configure<TransactionalStateOptions>(
+            locks => locks.LockTimeout = locks.LockAcquireTimeout = locks.PrepareTimeout = Wait.Deadline);
 
     public async Task DeployAsync(Action<ISiloBuilder> deployment)
     {

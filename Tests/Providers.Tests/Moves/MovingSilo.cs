@@ -106,8 +106,7 @@ internal sealed class MovingSilo : IAsyncDisposable
         foreach (string storage in new[] { "Default", News })
         {
             other?.AddTo(silo, storage, settings.Binary);
-            if (step == ManualStep.Move) silo.MoveIntoOrleansRaft(storage)
-                .CopyIntoOrleansRaft(_ => other!.Source, name: storage);
+            if (step == ManualStep.Move) other!.NameAsSource(silo, storage).MoveIntoOrleansRaft(storage);
         }
         if (step >= ManualStep.Replace) silo.AddOrleansRaftGrainStorage(News);
         if (step == ManualStep.Replace) silo.AddOrleansRaftGrainStorageAsDefault().UseOrleansRaftReminders();

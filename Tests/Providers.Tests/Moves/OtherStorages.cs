@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using Azure.Data.Tables;
 using Azure.Storage.Blobs;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using MySqlConnector;
@@ -24,8 +25,11 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
 {
     public StateSource Source => source;
 
-    /// <summary>Lets another process reach a server of PostgreSQL or Redis.</summary>
-    public string? Connection { get; private init; }
+    /// <summary>With this, <see cref="ConnectAsync"/> lets another process reach a server of PostgreSQL or Redis.</summary>
+    public required string Connection { get; init; }
+
+    /// <summary>The value of the setting <c>Source</c>.</summary>
+    public required string Kind { get; init; }
 
     public static async Task<OtherStorage> ConnectAsync(string connection, params IAsyncDisposable[] server)
     {
@@ -35,7 +39,7 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
         return new(StateSource.Redis(redis), (silo, name) => silo.AddRedisGrainStorage(name,
             (RedisStorageOptions options) => options.ConfigurationOptions = ConfigurationOptions.Parse(connection)),
                 [redis, .. server])
-        { Connection = connection };
+        { Connection = connection, Kind = "Redis" };
     }
 
     public static async Task<OtherStorage> StartPostgresAsync()
@@ -95,10 +99,12 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
                 (silo, name) => silo.AddAzureTableGrainStorage(
                 name, (AzureTableStorageOptions options) => options.TableServiceClient =
                     new TableServiceClient(connection)), server)
+            { Connection = connection, Kind = "AzureTable" }
             : new(AzureStateSource.Blobs(new BlobContainerClient(connection, "grainstate")),
                 (silo, name) => silo.AddAzureBlobGrainStorage(
                 name, (AzureBlobStorageOptions options) => options.BlobServiceClient =
-                    new BlobServiceClient(connection)), server);
+                    new BlobServiceClient(connection)), server)
+            { Connection = connection, Kind = "AzureBlob" };
     }
 
     /// <param name="binary">Whether the storage has Orleans' binary serializer, and the store its JSON.</param>
@@ -112,6 +118,18 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
         UseBinary(silo.Services.AddOptions<AzureBlobStorageOptions>(name));
     }
 
+    /// <summary>Sets what an operator sets to have a storage copied from this server.</summary>
+    public ISiloBuilder NameAsSource(ISiloBuilder silo, string storage)
+    {
+        ((IConfigurationBuilder)silo.Configuration).AddInMemoryCollection(new Dictionary<string, string?>
+        {
+            ["ConnectionStrings:old"] = Connection,
+            [$"OrleansRaft:Copy:{storage}:Source"] = Kind,
+            [$"OrleansRaft:Copy:{storage}:ConnectionName"] = "old",
+        });
+        return silo;
+    }
+
     /// <summary>Only for PostgreSQL and Redis.</summary>
     public void AddRemindersTo(ISiloBuilder silo)
     {
@@ -119,7 +137,7 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
             silo.UseAdoNetReminderService(
                 options => (options.Invariant, options.ConnectionString) = ("Npgsql", Connection));
         else silo.UseRedisReminderService(
-            options => options.ConfigurationOptions = ConfigurationOptions.Parse(Connection!));
+            options => options.ConfigurationOptions = ConfigurationOptions.Parse(Connection));
     }
 
     public async ValueTask DisposeAsync()
@@ -136,7 +154,7 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
         new(StateSource.AdoNet(database), (silo, name) => silo.AddAdoNetGrainStorage(name,
             (AdoNetGrainStorageOptions options) => (options.Invariant, options.ConnectionString) = (invariant, connection)),
             [database, .. server])
-        { Connection = connection };
+        { Connection = connection, Kind = invariant == "Npgsql" ? "PostgreSql" : "MySql" };
 
     /// <summary>
     /// Orleans' packages lack its SQL scripts. If <c>ORLEANS_SOURCE</c> names a checkout of Orleans, they are taken from

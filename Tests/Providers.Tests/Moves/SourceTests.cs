@@ -44,9 +44,8 @@ public sealed class SourceTests
                     Array.ForEach(["Default", News], name => other.AddTo(silo, name, binary));
                 await cluster.DeployAsync(before + AddStreams);
                 notes = await model.FillAsync(cluster.Grains, random, binary, Effort.Of(40, 200));
-                await cluster.DeployAsync(
-                    before + AddStreams + (silo => silo.MoveIntoOrleansRaft().MoveIntoOrleansRaft(News)
-                    .CopyIntoOrleansRaft(_ => other.Source)));
+                await cluster.DeployAsync(before + AddStreams
+                    + (silo => other.NameAsSource(silo, "Default").MoveIntoOrleansRaft().MoveIntoOrleansRaft(News)));
                 await model.ChangeAsync(cluster.Grains, random.GetItems(notes, notes.Length / 8), random);
                 await FinishAsync(cluster, other);
                 await cluster.DeployAsync(silo => AddStreams(silo.AddOrleansRaftGrainStorage(News)));
@@ -66,7 +65,7 @@ public sealed class SourceTests
         string shown = "";
         await Wait.UntilAsync(async () => (shown = await cluster.RunAsync("moves")).Contains("complete"));
         Assert.Matches("storage=Default .* stage=moving copy=complete .* kept=[1-9].* failed=0", shown);
-        Assert.Contains("grain=unknown", await cluster.RunAsync("moves kept Default"));
+        Assert.Matches(@"^grain=unknown bytes=\d+ row=\S", await cluster.RunAsync("moves kept Default"));
         Assert.Equal("OK", await cluster.RunAsync("moves finish Default"));
 
         var news = cluster.Silo.GetRequiredKeyedService<GrainStateMove>(News);

@@ -1,0 +1,28 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The settings <c>OrleansRaft:Copy:STORAGE</c>. The package for moves reads them, and registers this to say so.
+/// </summary>
+internal sealed record CopySection(string SectionPath)
+{
+    public const string Key = "Copy", Path = $"{OrleansRaftSiloOptions.Section}:{Key}";
+
+    /// <summary>Empty keys do not count, because that is how one source of settings clears another's keys.</summary>
+    public static bool IsSet(IConfigurationSection section) =>
+        section.AsEnumerable().Any(setting => !string.IsNullOrEmpty(setting.Value));
+
+    /// <summary>If such a section were ignored, the operator would wait for a copy that never begins.</summary>
+    public static IEnumerable<string> DescribeUnread(IConfiguration configuration, IServiceCollection? services)
+    {
+        IConfigurationSection all = configuration.GetSection(Path);
+        if (!string.IsNullOrEmpty(all.Value)) return [$"{Path} takes no value. Set {Path}:STORAGE:Source."];
+        string[] read = [.. (services ?? new ServiceCollection()).Where(service => service.ServiceType == typeof(CopySection))
+            .Select(service => ((CopySection)service.ImplementationInstance!).SectionPath)];
+        return all.GetChildren()
+            .Where(section => IsSet(section) && !read.Contains(section.Path, StringComparer.OrdinalIgnoreCase))
+            .Select(section => $"{section.Path} is set, but no grain storage '{section.Key}' moves in. Add the package "
+                + $"Orleans.Raft.Migration and call MoveIntoOrleansRaft(\"{section.Key}\"), or remove the setting.");
+    }
+}
