@@ -20,16 +20,25 @@ internal static class ManifestArrival
         TimeSpan probe = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
         limit.CancelAfter(probe > LeastTimeout ? probe : LeastTimeout);
-        try
-        {
-            await foreach (ClusterManifest cluster in manifests.Updates.WithCancellation(limit.Token))
-                if (isEnough(cluster)) return true;
-        }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
-        {
-            // Orleans' updates may also end without an exception.
-        }
+        Task[] watches = [WatchAsync(manifests.Updates),
+            WatchAsync(services.GetRequiredService<IClusterMembershipService>().MembershipUpdates)];
+        await Task.WhenAny(watches);
+        await limit.CancelAsync();
+        await Task.WhenAll(watches);
         token.ThrowIfCancellationRequested();
         return isEnough(manifests.Current);
+
+        async Task WatchAsync<T>(IAsyncEnumerable<T> updates)
+        {
+            try
+            {
+                await foreach (T _ in updates.WithCancellation(limit.Token))
+                    if (isEnough(manifests.Current)) return;
+            }
+            catch (OperationCanceledException) when (limit.IsCancellationRequested)
+            {
+                // The time is up, or the other watch has seen enough.
+            }
+        }
     }
 }
