@@ -25,7 +25,7 @@ public sealed class VisitGrain([PersistentState("visits")] IPersistentState<int>
     }
 }
 
-/// <summary>Gives the files in <c>deploy/monitoring</c> to Prometheus.</summary>
+/// <summary>Tests the files in <c>deploy/monitoring</c> with Prometheus.</summary>
 public sealed partial class MonitoringTests : IDisposable
 {
     private static readonly string Files = Path.Combine(ProgramFiles.Repository!, "deploy/monitoring");

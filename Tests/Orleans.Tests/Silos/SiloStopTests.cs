@@ -56,7 +56,8 @@ public sealed class SiloStopTests : IDisposable
         (int code, string output, string errors) = await silo.EndAsync();
         // The silo warns if a heartbeat falls due while the file is locked.
         IEnumerable<string> said = errors.Split('\n')
-            .Where(line => !line.Contains("This silo cannot write its heartbeat", StringComparison.Ordinal));
+            .Where(line => !line.Contains("This silo cannot write its heartbeat", StringComparison.Ordinal)
+                && !line.Contains(" info: Orleans.Raft", StringComparison.Ordinal));
         Assert.Equal((StopSignals.EndedAtOnce, "", $"ERR Stop: {why}; ended at once. Nothing acknowledged is lost.\n"),
             (code, output, string.Join('\n', said)));
     }

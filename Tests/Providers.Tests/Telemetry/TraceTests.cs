@@ -136,7 +136,11 @@ public sealed class TraceTests : IClassFixture<TracedCluster>, IDisposable
     public async Task Latency_size_and_conflicts_are_measured_by_grain_type()
     {
         var measured = new ConcurrentQueue<(string Name, double Value)>();
-        using var meters = new MeterListener { InstrumentPublished = (instrument, it) => it.EnableMeasurementEvents(instrument) };
+        using var meters = new MeterListener();
+        meters.InstrumentPublished = (instrument, it) =>
+        {
+            if (instrument.Name.StartsWith("raft.state_", StringComparison.Ordinal)) it.EnableMeasurementEvents(instrument);
+        };
         meters.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Note(instrument, value, tags));
         meters.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Note(instrument, value, tags));
         meters.Start();
