@@ -31,8 +31,8 @@ public sealed class BackgroundCopyTests
     [InlineData("Source=AzureBlob ConnectionName=old", "ConnectionName names a connection string that is not valid")]
     public void A_wrong_setting_is_named_without_its_value(string settings, string problem)
     {
-        IConfiguration configuration = new ConfigurationBuilder().AddCommandLine(
-            [$"ConnectionStrings:old={Secret}=1", .. settings.Split(' ').Select(one => $"OrleansRaft:Copy:Default:{one}")]).Build();
+        IConfiguration configuration = new ConfigurationBuilder().AddCommandLine([$"ConnectionStrings:old={Secret}=1",
+            .. settings.Split(' ').Select(one => $"OrleansRaft:Copy:Default:{one}")]).Build();
         Exception refusal = Assert.Throws<OrleansConfigurationException>(() => CopySettings.Read(configuration, "Default"));
         Assert.StartsWith($"OrleansRaft:Copy:Default:{problem}", refusal.Message);
         Assert.DoesNotContain(Secret, $"{refusal}");

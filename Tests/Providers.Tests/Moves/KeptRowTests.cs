@@ -86,7 +86,8 @@ public sealed class KeptRowTests : IAsyncLifetime
         }
         Assert.True((await _cluster.Move.CopyInAsync(_other.Source, new() { TrustsSource = true })).IsComplete);
         Assert.Equal(3, await _cluster.Move.ListKeptAsync().CountAsync());
-        Assert.True((await _cluster.Move.CopyInAsync(_other.Source, new() { Choose = row => row.IsGone ? [] : null })).IsComplete);
+        Assert.True(
+            (await _cluster.Move.CopyInAsync(_other.Source, new() { Choose = row => row.IsGone ? [] : null })).IsComplete);
         await FinishAndFindOnlyTheThirdAsync();
     }
 

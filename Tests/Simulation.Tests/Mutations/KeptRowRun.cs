@@ -62,8 +62,9 @@ internal sealed class KeptRowRun : IExpiryRules
     {
         await _rows.Layout.AdvanceAsync(default);
         await _keptRows.NoteSchemeAsync(Scheme, default);
+        var row = new KeptRow("", IsSpare: false, Encoding.UTF8.GetBytes(Old));
         foreach (SourceKey key in Enumerable.Range(0, Grains).Select(SourceKeyOf).Distinct())
-            await _keptRows.TryWriteAsync(_keptRows.KeyOf(key), default, new("", false, Encoding.UTF8.GetBytes(Old)), new(), default);
+            await _keptRows.TryWriteAsync(_keptRows.KeyOf(key), default, row, new(), default);
     }
 
     private void Step(int seed)
