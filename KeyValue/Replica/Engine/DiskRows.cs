@@ -15,9 +15,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     [ThreadStatic]
     private static ByteBuffer? t_value;
 
-    [ThreadStatic]
-    private static MapWarmer? t_warmer;
-
     private readonly EngineAccess _access;
     private readonly ChangedRows[] _families;
 
@@ -58,8 +55,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     public long MemoryBytes => _families[0].MemoryBytes + _families[1].MemoryBytes + _families[2].MemoryBytes;
 
     public long UnsavedBytes => _families[0].UnsavedBytes + _families[1].UnsavedBytes + _families[2].UnsavedBytes;
-
-    public bool TakesHints => Prefetch.IsSupported;
 
     public IRowsOnDisk OnDisk => this;
 
@@ -133,13 +128,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     }
 
     public IRowCursor Cursor(ColumnFamily family) => _families[(int)family].Cursor(_saved);
-
-    public void Hint(ColumnFamily family, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key)
-    {
-        if (_families[(int)family].Latest is { } changes) (t_warmer ??= new MapWarmer()).Add(changes, source, key);
-    }
-
-    public void EndHints(ReadOnlySpan<byte> source) => t_warmer?.FetchRows(source);
 
     /// <remarks>Reads half of the rows.</remarks>
     public byte[]? MiddleKey()

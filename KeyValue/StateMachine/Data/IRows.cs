@@ -21,9 +21,6 @@ internal interface IRows : IDisposable
     /// <summary>The estimated heap use.</summary>
     long MemoryBytes { get; }
 
-    /// <summary>Whether <see cref="Hint"/> may be called.</summary>
-    bool TakesHints { get; }
-
     /// <summary>Null if all rows are in memory.</summary>
     IRowsOnDisk? OnDisk { get; }
 
@@ -61,13 +58,6 @@ internal interface IRows : IDisposable
 
     /// <summary>Opens a cursor, which must be disposed before the next write.</summary>
     IRowCursor Cursor(ColumnFamily family);
-
-    /// <summary>Names a key that will be used soon. Hints only save time.</summary>
-    /// <param name="source">Holds the key; the same for all hints until <see cref="EndHints"/>.</param>
-    void Hint(ColumnFamily family, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key);
-
-    /// <summary>Acts on the hints, of which there are at most <see cref="RowHints.Most"/>.</summary>
-    void EndHints(ReadOnlySpan<byte> source);
 
     /// <summary>
     /// A key that divides the rows into two parts of about equal size; null if every key would leave one part empty.

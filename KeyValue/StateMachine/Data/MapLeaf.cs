@@ -64,9 +64,6 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
     /// <summary>Prefetches the start of a key.</summary>
     public void FetchKey(int at) => Prefetch.Part(Keys[at], 0, FetchedKeyBytes);
 
-    /// <summary>Prefetches a row's version.</summary>
-    public void FetchHeader(int at) => Prefetch.Bytes(ref _versions[at], sizeof(ulong));
-
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
     public void Insert(int at, byte[] key, byte[] value, RowHeader header)
     {

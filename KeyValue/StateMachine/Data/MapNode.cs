@@ -126,17 +126,6 @@ internal abstract class MapNode(long stamp)
         return IsCachedAlike(low, key, prefix) ? BoundAmongEqualPrefixes(key, prefix, low, afterEqual) : low;
     }
 
-    /// <summary>
-    /// Prefetches the fields that <see cref="Find"/> and <see cref="Bound"/> read. This is not an instance method,
-    /// because the null check of such a call would wait for the node to be loaded.
-    /// </summary>
-    public static void FetchForSearch(MapNode node)
-    {
-        Prefetch.Part(node, 0, Offsets.Prefixes + (Capacity * sizeof(ulong)));
-        Prefetch.Part(node, Offsets.Rests, Capacity);
-        Prefetch.Part(node, Offsets.Head, HeadBytes);
-    }
-
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Unoptimised, every inline array access is a call.
     protected void InsertKey(int at, byte[] key)
     {
@@ -315,16 +304,6 @@ internal abstract class MapNode(long stamp)
         ulong prefix = 0;
         for (int i = 0; i < length; i++) prefix |= (ulong)key[offset + i] << (56 - (8 * i));
         return prefix;
-    }
-
-    /// <summary>Where a node's arrays begin. The runtime puts the small fields before them.</summary>
-    private static class Offsets
-    {
-        private static readonly MapLeaf Sample = new(0);
-
-        public static readonly int Prefixes = Prefetch.OffsetOf(Sample, ref Sample._prefixes);
-        public static readonly int Rests = Prefetch.OffsetOf(Sample, ref Sample._rests);
-        public static readonly int Head = Prefetch.OffsetOf(Sample, ref Sample._head);
     }
 
     [InlineArray(Capacity)]

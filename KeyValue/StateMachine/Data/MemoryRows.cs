@@ -4,7 +4,6 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class MemoryRows : IRows
 {
     private readonly OrderedMap[] _families;
-    private readonly MapWarmer _warmer = new();
     private readonly RowOwners? _owners;
     private bool _isDisposed;
 
@@ -26,8 +25,6 @@ internal sealed class MemoryRows : IRows
     public long KeyValueBytes => _families[0].KeyValueBytes + _families[1].KeyValueBytes + _families[2].KeyValueBytes;
 
     public long MemoryBytes => _families[0].MemoryBytes + _families[1].MemoryBytes + _families[2].MemoryBytes;
-
-    public bool TakesHints => Prefetch.IsSupported;
 
     public IRowsOnDisk? OnDisk => null;
 
@@ -74,11 +71,6 @@ internal sealed class MemoryRows : IRows
     }
 
     public IRowCursor Cursor(ColumnFamily family) => new MapRowCursor(this[family].Cursor());
-
-    public void Hint(ColumnFamily family, ReadOnlySpan<byte> source, ReadOnlySpan<byte> key) =>
-        _warmer.Add(this[family], source, key);
-
-    public void EndHints(ReadOnlySpan<byte> source) => _warmer.FetchRows(source);
 
     /// <remarks>Examines only a few hundred keys, regardless of the number of rows.</remarks>
     public byte[]? MiddleKey()

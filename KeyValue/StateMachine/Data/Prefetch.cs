@@ -24,13 +24,9 @@ internal static unsafe class Prefetch
     /// Prefetches a part of an object or array. It uses the object's bare address, because the null check before any
     /// other access would wait for the object to be loaded.
     /// </summary>
-    /// <param name="offset">Counts from the object's header; see <see cref="OffsetOf"/>.</param>
+    /// <param name="offset">Counts from the object's header.</param>
     public static void Part(object owner, int offset, int bytes) =>
         Lines((byte*)Unsafe.As<object, nint>(ref owner) + offset, bytes);
-
-    /// <summary>Where a field begins in its object, for <see cref="Part"/>.</summary>
-    public static int OffsetOf<T>(object owner, ref T field) => sizeof(nint)
-        + (int)Unsafe.ByteOffset(ref Unsafe.As<StrongBox<byte>>(owner).Value, ref Unsafe.As<T, byte>(ref field));
 
     private static void Lines(byte* first, int bytes)
     {

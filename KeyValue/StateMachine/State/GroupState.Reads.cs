@@ -32,11 +32,8 @@ public sealed partial class GroupState
         long answersEnd = (long)answers.Length + Limits.MaxBatchBytes;
         KeyLocks? locks = isStale || Faults.Has(FaultPoint.ReadPassesLock) ? null : Transactions.Locks;
         var reads = new ReadBatchReader(readBatch);
-        ReadBatchReader ahead = reads;
-        bool hints = reads.Count > 1 && Rows.TakesHints;
-        for (int i = 0; reads.MoveNext(); i++)
+        while (reads.MoveNext())
         {
-            if (hints && i % RowHints.Most == 0) HintNext(readBatch, ref ahead);
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
             else if (answers.Length > answersEnd) answers.Add(AnswerStatus.Busy);
@@ -48,15 +45,6 @@ public sealed partial class GroupState
             else if (reads.WantsVersion) GetRow(reads.Family, reads.Key, answers);
             else Get(reads.Family, reads.Key, answers);
         }
-    }
-
-    /// <summary>Tells the rows the keys of the next reads.</summary>
-    /// <param name="ahead">Positioned before the first read that has not been hinted.</param>
-    private void HintNext(ReadOnlySpan<byte> readBatch, ref ReadBatchReader ahead)
-    {
-        for (int i = 0; i < RowHints.Most && ahead.MoveNext(); i++)
-            if (!ahead.IsScan) Rows.Hint(ahead.Family, readBatch, ahead.Key);
-        Rows.EndHints(readBatch);
     }
 
     private void Get(ColumnFamily family, ReadOnlySpan<byte> key, AnswerBatchWriter answers)

@@ -167,7 +167,6 @@ public sealed partial class GroupState : IDisposable
 
     private EntryEffects ApplyBatch(ReadOnlySpan<byte> payload, AnswerBatchWriter? answers)
     {
-        RowHints.FetchEntry(payload);
         // Check the whole framing first, so that a malformed entry changes nothing.
         var framing = new CommandBatchReader(payload);
         while (framing.MoveNext())
@@ -180,12 +179,9 @@ public sealed partial class GroupState : IDisposable
         }
         int answersStart = answers?.Length ?? 0;
         var commands = new CommandBatchReader(payload);
-        CommandBatchReader ahead = commands;
-        bool hints = commands.Count > 1 && Rows.TakesHints;
         int ranges = 0;
-        for (int i = 0; commands.MoveNext(); i++)
+        while (commands.MoveNext())
         {
-            if (hints && i % RowHints.Most == 0) HintNext(payload, ref ahead);
             // A split or merge step must be alone in its entry, so that the group's content at that step is
             // unambiguous.
             OperationKind? alone = commands is { Count: 1, Session.IsNone: true }
@@ -202,18 +198,6 @@ public sealed partial class GroupState : IDisposable
             else Answer(ApplyInSession(in commands), answers, answersStart);
         }
         return new EntryEffects(framing.Count);
-    }
-
-    /// <summary>Tells the rows the first key of each of the next commands.</summary>
-    /// <param name="ahead">Positioned before the first command that has not been hinted.</param>
-    private void HintNext(ReadOnlySpan<byte> payload, ref CommandBatchReader ahead)
-    {
-        for (int i = 0; i < RowHints.Most && ahead.MoveNext(); i++)
-        {
-            if (Operation.TryReadFirstKey(ahead.Operation, out ColumnFamily family, out ReadOnlySpan<byte> key))
-                Rows.Hint(family, payload, key);
-        }
-        Rows.EndHints(payload);
     }
 
     private void Answer(Outcome outcome, AnswerBatchWriter? answers, int answersStart)

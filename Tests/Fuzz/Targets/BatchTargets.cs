@@ -191,7 +191,6 @@ internal sealed class OperationTarget : FuzzTarget
     public override Reading Read(byte[] input)
     {
         ParsedOperation.Parse(input, FuzzBatches.Limits, out AnswerStatus status);
-        Operation.TryReadFirstKey(input, out _, out _);
         return new Reading(status == AnswerStatus.Ok);
     }
 

@@ -2,10 +2,7 @@ using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.State;
 
-/// <summary>
-/// A group finds the rows of an entry's commands before it applies them. An earlier command may then move or remove
-/// such a row.
-/// </summary>
+/// <summary>A command may move or remove a row that a later command of the same entry uses.</summary>
 public sealed class LongEntryTests
 {
     [Theory]
@@ -28,7 +25,7 @@ public sealed class LongEntryTests
             List<Answer> expected = [];
             entry.Reset();
             ulong first = sequence + 1;
-            for (int left = random.Next(1, 3 * RowHints.Most); left > 0; left--)
+            for (int left = random.Next(1, 192); left > 0; left--)
             {
                 byte[] operation = Draw(random, keys, deletesPercent);
                 entry.Add(session, ++sequence, first, operation);
