@@ -14,6 +14,7 @@ internal sealed class StateRows
 
     private readonly StatePlanner _planner;
     private readonly OldKeyRows _old;
+    private readonly RecentTies _recent = new();
 
     /// <param name="service">As a part of a key.</param>
     /// <param name="isUpgraded">Whether every silo knows the keys of 0.3.0.</param>
@@ -57,33 +58,11 @@ internal sealed class StateRows
     /// <summary>Writes or clears a state if it still has the expected version.</summary>
     /// <exception cref="TakenValueException">Nothing was written.</exception>
     /// <exception cref="InvalidOperationException">The change lacks the values of a unique index.</exception>
-    public async Task<RecordWrite> ChangeAsync(
-        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
-    {
-        if (!HasNewKey(expected))
-        {
-            (RecordWrite? result, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
-            if (result is not null) return result.Value;
-        }
-        List<string>? shared = null;
-        for (int attempt = 0; attempt < MostAttempts; attempt++)
-        {
-            StatePlan plan = await PlanAsync(address, expected, change, shared, token);
-            RecordWrite write = (await Records.CommitAsync([plan.Record], token))[0];
-            switch (write.Refusal)
-            {
-                case { Reason: Reason.Guard }: await Catalog.KeepUpAsync(token); break;
-                case { Reason: Reason.Event }: break;
-                case { Reason: Reason.Ties }: await Catalog.ReadAsync(token); break;
-                case { Reason: Reason.UniqueValue, Key: var entry }:
-                    if (await new UniqueValues(this, address, change).IsSharedAsync(plan.Ties!.IndexOf(entry), entry, token))
-                        (shared ??= []).Add(Convert.ToHexString(entry.Span));
-                    break;
-                default: return write;
-            }
-        }
-        throw new ConflictException($"The indexes of the state {address} kept changing; nothing was written.");
-    }
+    public Task<RecordWrite> ChangeAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token) =>
+        Store is KvClient client && IsPlain(address, expected, change)
+            ? ChangePlainAsync(client, address, expected, change, token)
+            : PlanAndCommitAsync(address, expected, change, token);
 
     /// <summary>
     /// Plans a change of a state that has its new key, by what this silo knows of the indexes. If that is out of date,
@@ -107,7 +86,7 @@ internal sealed class StateRows
         byte[]? guard = IndexCatalogRow.GuardOf(catalog, address.Kind);
         long stamp = change.Stamp ?? Runtime.NextRandom();
         TiesChange? ties = guard is not null || change.Facts.MayExpire
-            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, token)
+            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, _recent.Take(address, expected.Number), token)
             : null;
         foreach ((StoredIndex index, byte[] entry) in ties?.Claims ?? [])
         {
@@ -122,6 +101,64 @@ internal sealed class StateRows
         ties?.AddTo(record.Plan);
         record.Plan.Add(events).Add(change.Also);
         return new StatePlan(record, ties);
+    }
+
+    /// <summary>Whether the plan of a change would have only the row's version, the missing guard, and one put.</summary>
+    private bool IsPlain(StateAddress address, RecordVersion expected, StateChange change) =>
+        change is { Value: { } value, Events: null, Also: null, UseReserve: false, Facts.MayExpire: false }
+        && Records.FitsOneRow(value) && !Records.AwaitsOutcomes && HasNewKey(expected) && !expected.HasChunks
+        && address.WholeId is null && !Catalog.Known.Mentions(address.Kind)
+        && !Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard);
+
+    /// <summary>Commits that plan without making it. Most writes are plain, and this saves a tenth of their cost.</summary>
+    private async Task<RecordWrite> ChangePlainAsync(
+        KvClient client, StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        byte[] key = address.RowKey, head = RecordHead.Inline(change.Value!.Value.Span, change.Stamp ?? Runtime.NextRandom());
+        OperationAnswer? answer = null;
+        try
+        {
+            if (client.TrySendGuardedPut(key, expected.Number, address.GuardKeyIn(key), head, token) is { } sent)
+                answer = await sent;
+        }
+        catch (OutcomeUnknownException)
+        {
+            if (await Records.TryFindOwnWritesAsync([new(key, head, Chunks: null, expected, new())], token) is not [var own])
+                throw;
+            return own;
+        }
+        return answer is { Status: AnswerStatus.Committed } or { Status: AnswerStatus.Conflict, Version.Condition: 0 }
+            ? new RecordWrite(answer.Value.Status == AnswerStatus.Committed, new(answer.Value.Version.Version, HasChunks: false))
+            : await PlanAndCommitAsync(address, expected, change, token);
+    }
+
+    private async Task<RecordWrite> PlanAndCommitAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        if (!HasNewKey(expected))
+        {
+            (RecordWrite? result, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
+            if (result is not null) return result.Value;
+        }
+        List<string>? shared = null;
+        for (int attempt = 0; attempt < MostAttempts; attempt++)
+        {
+            StatePlan plan = await PlanAsync(address, expected, change, shared, token);
+            RecordWrite write = (await Records.CommitAsync([plan.Record], token))[0];
+            if (write.Applied && plan.Ties is { } ties) _recent.Remember(address, write.Version.Number, ties.Planned);
+            switch (write.Refusal)
+            {
+                case { Reason: Reason.Guard }: await Catalog.KeepUpAsync(token); break;
+                case { Reason: Reason.Event }: break;
+                case { Reason: Reason.Ties }: await Catalog.ReadAsync(token); break;
+                case { Reason: Reason.UniqueValue, Key: var entry }:
+                    if (await new UniqueValues(this, address, change).IsSharedAsync(plan.Ties!.IndexOf(entry), entry, token))
+                        (shared ??= []).Add(Convert.ToHexString(entry.Span));
+                    break;
+                default: return write;
+            }
+        }
+        throw new ConflictException($"The indexes of the state {address} kept changing; nothing was written.");
     }
 
     private bool HasNewKey(RecordVersion version) => Layout.Known == LayoutStage.Moved && version.OldStamp is null;

@@ -43,6 +43,8 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
         if ((await rows.Catalog.ReadAsync(token)).Find(claimed.Id) is not { } index
             || await rows.Store.GetAsync(entry, default, token) is not { } owner) return false;
         if (index.Stage != IndexStage.Ready && (change.IsImport || await HasHadAsync(index, entry, token))) return true;
+        // A build has given this state its entry since its ties were read.
+        if (owner.Span.SequenceEqual(address.RowKey)) return false;
         throw new TakenValueException(
             index.Shape.Name, address, StateAddress.Parse(owner.Span) ?? throw RowFormat.Unreadable(entry));
     }

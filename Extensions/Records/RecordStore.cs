@@ -38,6 +38,9 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     /// <summary>Whether a write without an answer is repeated until its outcome is known.</summary>
     public bool AwaitsOutcomes { get; init; }
 
+    /// <summary>False if the value needs chunks, and until a first write has found out the store's limits.</summary>
+    public bool FitsOneRow(ReadOnlyMemory<byte> value) => value.Length <= _inlineBytes;
+
     /// <summary>Reads a record; null if it is missing.</summary>
     /// <exception cref="InvalidDataException">Rows of the record were changed from outside.</exception>
     public async Task<StoredRecord?> ReadAsync(byte[] key, CancellationToken token)
@@ -72,7 +75,7 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     public async ValueTask<RecordPlan> PlanWriteAsync(byte[] key, ReadOnlyMemory<byte> value, RecordVersion expected,
         long stamp, bool useReserve, CancellationToken token)
     {
-        ChunkSet? chunks = value.Length <= _inlineBytes ? null : await UploadIfLargeAsync(key, value, useReserve, token);
+        ChunkSet? chunks = FitsOneRow(value) ? null : await UploadIfLargeAsync(key, value, useReserve, token);
         byte[] head = chunks is null ? RecordHead.Inline(value.Span, stamp) : RecordHead.Chunked(chunks, stamp);
         return await PlanAsync(key, head, chunks, expected, useReserve, token);
     }
@@ -234,7 +237,8 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
         return results;
     }
 
-    private async Task<RecordWrite[]?> TryFindOwnWritesAsync(RecordPlan[] records, CancellationToken token)
+    /// <summary>As <see cref="FindOwnWritesAsync"/>, but also null if the rows cannot be read.</summary>
+    public async Task<RecordWrite[]?> TryFindOwnWritesAsync(RecordPlan[] records, CancellationToken token)
     {
         try
         {

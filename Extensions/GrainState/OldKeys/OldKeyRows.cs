@@ -61,7 +61,9 @@ internal sealed class OldKeyRows(IKeyValueStore store, RecordStore records, Stat
 
         long stamp = change.Stamp ?? records.Runtime.NextRandom();
         TiesChange? ties =
-            change.Facts.MayExpire ? await planner.PlanTiesAsync(address, change, stamp, [], shared: null, token) : null;
+            change.Facts.MayExpire
+                ? await planner.PlanTiesAsync(address, change, stamp, [], shared: null, guess: null, token)
+                : null;
         RecordPlan record = await planner.PlanRowAsync(address.OldRowKey, address, expected, change, stamp, token);
         if (expected.Number == 0) record.Plan.Add(layout.RequireCreatable(address, stage));
         ties?.AddTo(record.Plan);

@@ -99,6 +99,19 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         return [.. Indexes.Where(index => index.Kinds.Contains(prefix))];
     }
 
+    /// <summary>Whether a kind has a guard or an index. Every write asks this, so it allocates nothing.</summary>
+    public bool Mentions(StateKind kind)
+    {
+        foreach (GuardedKind guarded in Kinds)
+            if (kind.HasPrefix(guarded.Prefix)) return true;
+        foreach (StoredIndex index in Indexes)
+        {
+            foreach (string prefix in index.Kinds)
+                if (kind.HasPrefix(prefix)) return true;
+        }
+        return false;
+    }
+
     /// <summary>Whether an index, or its predecessor, has an entry for every value that a state has. True if it is gone.
     /// </summary>
     public bool IsComplete(long id) => Find(id) is not { } index || Array.Exists(Indexes, other =>

@@ -26,6 +26,10 @@ internal readonly record struct StateKind(string Service, string Provider, strin
     /// <summary>A bucket's guard lies right before its states, so that one group almost always has both.</summary>
     public byte[] GuardKey(int bucket) => ProviderKeys.Encode($"{Root}{Service}/{Provider}/{Type}/{Name}/{bucket:x3}");
 
+    /// <summary>Compares with <see cref="Prefix"/>, and builds that only if the grain type fits.</summary>
+    public bool HasPrefix(string prefix) => prefix.Length == Root.Length + Service.Length + Provider.Length + Type.Length
+        + Name.Length + 4 && prefix.AsSpan(..^(Name.Length + 2)).EndsWith(Type) && prefix == Prefix;
+
     public static StateKind Parse(string prefix) => prefix.StartsWith(Root, StringComparison.Ordinal)
         && prefix[Root.Length..].Split('/') is [var service, var provider, var type, var name, ""]
         ? new StateKind(service, provider, type, name)

@@ -21,10 +21,11 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
 
     /// <summary>Plans the state's index entries and its deadline.</summary>
     /// <param name="shared">The keys of entries to leave out, in hexadecimal.</param>
+    /// <param name="guess">Null to read the present ties.</param>
     public async Task<TiesChange> PlanTiesAsync(StateAddress address, StateChange change, long stamp,
-        StoredIndex[] indexes, List<string>? shared, CancellationToken token)
+        StoredIndex[] indexes, List<string>? shared, TiesChange? guess, CancellationToken token)
     {
-        TiesChange ties = await TiesChange.BeginAsync(store, address, token);
+        TiesChange ties = guess ?? await TiesChange.BeginAsync(store, address, token);
         ties.KeepOnly(indexes);
         foreach (StoredIndex index in indexes)
         {

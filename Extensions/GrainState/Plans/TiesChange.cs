@@ -3,20 +3,27 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>Collects the changes of index entries and deadlines that go into one transaction with a state.</summary>
-internal sealed class TiesChange(StateAddress address, VersionedValue? row)
+/// <param name="row">The present ties; null if there are none.</param>
+/// <param name="version">That row's version; null if the row is only a guess, whose bytes the plan then requires.</param>
+internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row, long? version)
 {
     private readonly List<(StoredIndex Index, byte[] Key)> _claims = [];
     private readonly WritePlan _writes = new();
 
     public StateTies Ties { get; private set; } =
-        row is null ? StateTies.None : StateTies.Decode(address.TiesKey, row.Value);
+        row is { } bytes ? StateTies.Decode(address.TiesKey, bytes) : StateTies.None;
+
+    /// <summary>The row that <see cref="AddTo"/> has planned; null if there will be none.</summary>
+    public byte[]? Planned { get; private set; }
 
     /// <summary>The entries of unique indexes that the state does not have yet.</summary>
     public IReadOnlyList<(StoredIndex Index, byte[] Key)> Claims => _claims;
 
     public static async Task<TiesChange> BeginAsync(
         IKeyValueStore store, StateAddress address, CancellationToken token) =>
-        new(address, await store.ReadAsync(address.TiesKey, default, token));
+        await store.ReadAsync(address.TiesKey, default, token) is { } read
+            ? new(address, read.Value, read.Version)
+            : new(address, row: null, version: 0);
 
     /// <summary>Gives the state exactly these entries in an index, and writes only those that differ.</summary>
     public void SetEntries(StoredIndex index, IEnumerable<byte[]> entries)
@@ -63,11 +70,12 @@ internal sealed class TiesChange(StateAddress address, VersionedValue? row)
 
     public WritePlan AddTo(WritePlan plan)
     {
-        plan.RequireVersion(address.TiesKey, row?.Version ?? 0, Reason.Ties);
+        if (version is null && row is { } guess) plan.RequireValue(address.TiesKey, guess, Reason.Ties);
+        else plan.RequireVersion(address.TiesKey, version ?? 0, Reason.Ties);
         foreach ((_, byte[] key) in _claims) plan.RequireAbsent(key, Reason.UniqueValue);
         plan.Add(_writes);
         if (Ties.IsEmpty) return row is null ? plan : plan.Delete(address.TiesKey, Reason.Ties);
-        byte[] ties = Ties.Encode();
-        return row?.Value.Span.SequenceEqual(ties) == true ? plan : plan.Put(address.TiesKey, ties, Reason.Ties);
+        Planned = Ties.Encode();
+        return row?.Span.SequenceEqual(Planned) == true ? plan : plan.Put(address.TiesKey, Planned, Reason.Ties);
     }
 }

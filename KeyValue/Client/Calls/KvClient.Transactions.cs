@@ -95,6 +95,22 @@ public sealed partial class KvClient
             TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
     }
 
+    /// <summary>
+    /// Sends the transaction that a grain's write usually is: a put that requires its row's version and a missing guard.
+    /// Unless the answer says that it is committed, nothing was changed.
+    /// </summary>
+    /// <returns>Null if nothing was sent, because the transaction needs the checks and steps of any other.</returns>
+    internal Task<OperationAnswer>? TrySendGuardedPut(
+        byte[] key, long version, ReadOnlyMemory<byte> guard, byte[] value, CancellationToken token)
+    {
+        if (_routes is not { Ranges: var ranges, Limits: var limits } || ranges.Level < FeatureLevel.Versions
+            || key.Length > limits.MaxKeyBytes || value.Length > limits.MaxValueBytes) return null;
+        GroupId owner = ranges.Find(key).Group;
+        if (ranges.Find(guard.Span).Group != owner) return null;
+        byte[] encoded = Operation.GuardedPut(new(key, version), new(guard, Version: 0), new(key, value));
+        return encoded.Length <= limits.MaxBatchBytes ? SendWrite(owner, encoded, NextDeadline(), canMove: true, token) : null;
+    }
+
     /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
     /// <remarks>Unlike <see cref="RangeMap.OwnersOf"/>, this need not parse the encoded transaction.</remarks>
     private static GroupId? FindSoleOwner(

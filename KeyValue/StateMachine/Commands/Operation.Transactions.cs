@@ -30,6 +30,19 @@ public static partial class Operation
         return buffer.ToArray();
     }
 
+    /// <summary>The bytes of a <see cref="Transaction"/> with two conditions and one write.</summary>
+    internal static byte[] GuardedPut(in TransactionCondition first, in TransactionCondition second, in WriteOperation put)
+    {
+        var buffer = ByteBuffer.Scratch(first.Key.Length + second.Key.Length + put.Key.Length + put.Value!.Value.Length + 80);
+        buffer.Byte((byte)OperationKind.Transaction);
+        buffer.Varint(2);
+        Write(buffer, first);
+        Write(buffer, second);
+        buffer.Varint(1);
+        Write(buffer, put);
+        return buffer.ToArray();
+    }
+
     internal static int EstimateBytes(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes)
     {

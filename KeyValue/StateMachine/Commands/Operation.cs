@@ -230,33 +230,6 @@ public static partial class Operation
             ? (OperationKind)operation[0]
             : null;
 
-    /// <summary>
-    /// Reads the first key of a write without parsing the rest; false if the operation is malformed or is not a write.
-    /// The header of a transaction step has no column family, so the default family is assumed.
-    /// </summary>
-    internal static bool TryReadFirstKey(
-        ReadOnlySpan<byte> operation, out ColumnFamily family, out ReadOnlySpan<byte> key)
-    {
-        family = default;
-        key = default;
-        OperationKind? kind = KindOf(operation);
-        bool isStep = kind is OperationKind.Decide or OperationKind.Finish;
-        if (!isStep && kind is not (<= OperationKind.Batch or OperationKind.Transaction)) return false;
-        var reader = new ByteReader(operation[1..]);
-        if (isStep) return reader.TryVarint(out _) && reader.TryVarint(out _) && reader.TryBlock(out key);
-        if (kind > OperationKind.CompareAndSet)
-        {
-            // Skip to the first key. If the first count is 0 (a transaction without conditions), the number of writes
-            // follows it. Then comes one byte for the kind of the first condition or write.
-            if (!reader.TryVarint(out ulong count)) return false;
-            if (count == 0 && !reader.TryVarint(out _)) return false;
-            if (!reader.TryByte(out _)) return false;
-        }
-        if (!reader.TryByte(out byte number) || number > (byte)ColumnFamily.Write) return false;
-        family = (ColumnFamily)number;
-        return reader.TryBlock(out key);
-    }
-
     private static byte[] KeyAndValue(
         OperationKind kind, ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -171,4 +171,13 @@ public sealed class TransactionTests
     }
 
     private Answer Transact(Func<StoreTransaction, StoreTransaction> build) => _client.Write(Encode(build));
+
+    [Fact]
+    public void A_guarded_put_has_the_bytes_of_its_transaction()
+    {
+        byte[] key = [1, 2, 3];
+        (TransactionCondition row, TransactionCondition guard) = (new(key, 300), new(key.AsMemory(..2), 0));
+        var put = new WriteOperation(key, new byte[5000]);
+        Assert.Equal(Operation.Transaction([row, guard], [put]), Operation.GuardedPut(row, guard, put));
+    }
 }

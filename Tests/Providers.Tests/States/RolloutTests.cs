@@ -185,6 +185,19 @@ public sealed class RolloutTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_writer_that_remembers_a_states_ties_notices_the_entry_that_a_build_has_added()
+    {
+        StateRows rows = Rows();
+        IndexShape first = new("class", "first", IsUnique: false), second = first with { Name = "second" };
+        await BuildAsync(rows, first);
+        RecordWrite written = await WriteAsync(rows, "a", "old", known: first);
+        StoredIndex built = await BuildAsync(rows, second);
+        Assert.Equal(("old", 0), await EntriesAsync(built));
+        Assert.True((await WriteAsync(rows, "a", "new", written.Version, known: second)).Applied);
+        Assert.Equal(("new", 0), await EntriesAsync(built));
+    }
+
+    [Fact]
     public async Task A_build_takes_several_pages()
     {
         StateRows rows = Rows();
