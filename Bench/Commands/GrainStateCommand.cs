@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Text.Json;
 
 namespace Orleans.Raft.Bench;
@@ -7,35 +8,52 @@ namespace Orleans.Raft.Bench;
 /// </summary>
 internal static class GrainStateCommand
 {
-    private const int WarmUpSteps = 8;
+    private const int ColdSteps = 8;
+
+    /// <summary>The JIT compiler counts as quiet if it compiles fewer methods in a round of the warm-up.</summary>
+    private const int QuietMethods = 100;
+
+    /// <summary>Under constant load, the compiler's thread would hardly run.</summary>
+    private static readonly TimeSpan CompilerPause = TimeSpan.FromSeconds(1);
 
     public static Command Create(BenchOptions options)
     {
         Option<int> callers = BenchOptions.Count("--clients", 1, 10_000, "Callers at once.", 256);
-        Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "How long each run takes.", 4);
-        Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "Seconds of load on each storage at first.", 40);
-        Option<int> runs = BenchOptions.Count("--runs", 1, 1000, "Rounds; medians are printed.", 5);
+        Option<int> cold = BenchOptions.Count("--cold", 0, 600, "Seconds of writes to the first storage right after the start.", 0);
+        Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "The longest warm-up, in seconds.", 180);
+        Option<int> runs = BenchOptions.Count("--runs", 2, 1000, "Rounds of writes; activations get a third of them.", 60);
         Option<int> connections = BenchOptions.Count("--connections", 1, 32, "Of each silo to PostgreSQL.", 12);
         var storages = new Option<CartStorage[]>("--storages")
         {
             Description = "The last one is what the others are compared with.",
             AllowMultipleArgumentsPerToken = true,
-            DefaultValueFactory = _ => [CartStorage.Raft, CartStorage.AdoNet, CartStorage.Redis],
+            DefaultValueFactory = _ => [CartStorage.Raft, CartStorage.RaftTwin, CartStorage.RedisReplicated, CartStorage.Redis],
         };
         var command = new Command("grain-state", "Writes and activations of grains on three silos with default "
-            + "settings, for each storage. Silos and servers are started for it, and removed afterwards.")
+            + "settings, for each storage in turn. Silos and servers are started for it, and removed afterwards.")
         {
-            storages, callers, seconds, warmUp, runs, connections, options.Data,
+            storages, callers, cold, warmUp, runs, connections, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
             CartStorage[] chosen = [.. parsed.GetValue(storages)!.Distinct()];
-            var writes = new CartLoad(parsed.GetValue(callers), Activates: false, parsed.GetValue(seconds));
-            await using var clusters = new CartClusters(parsed.GetValue(options.Data)!, parsed.GetValue(connections));
+            var writes = new CartLoad(chosen[0], parsed.GetValue(callers), Activates: false, Seconds: 0.2);
+            CartLoad[] loads =
+                [writes, writes with { Callers = 1, Seconds = 0.06 }, writes with { Activates = true, Seconds = 0.4 }];
+            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, parsed.GetValue(connections));
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
-            foreach (CartStorage storage in chosen)
-                await WarmUpAsync(clusters, storage, writes with { Seconds = parsed.GetValue(warmUp) }, token);
-            await CompareAsync(clusters, chosen, writes, parsed.GetValue(runs), token);
+            await cluster.StartAsync(chosen, token);
+            if (parsed.GetValue(cold) is > 0 and var seconds)
+                await MeasureColdAsync(cluster, writes with { Seconds = (double)seconds / ColdSteps }, token);
+            await WarmUpAsync(cluster, chosen, loads, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), token);
+            var table = new MarkdownTable(
+                "work", "storage", "calls/s", "p50 ms", "p99 ms", "processor us a call", $"rate, times {chosen[^1]}");
+            foreach (CartLoad load in loads)
+            {
+                int rounds = load.Activates ? Math.Max(2, parsed.GetValue(runs) / 3) : parsed.GetValue(runs);
+                await CompareAsync(cluster, chosen, load, rounds, table, token);
+            }
+            table.Write(Console.Out);
         });
         return command;
     }
@@ -50,44 +68,61 @@ internal static class GrainStateCommand
         return command;
     }
 
-    private static async Task WarmUpAsync(
-        CartClusters clusters, CartStorage storage, CartLoad load, CancellationToken token)
+    private static async Task MeasureColdAsync(CartCluster cluster, CartLoad step, CancellationToken token)
     {
-        await clusters.StartAsync(storage, token);
-        CartLoad step = load with { Seconds = load.Seconds / WarmUpSteps };
         List<string> rates = [];
-        while (rates.Count < WarmUpSteps) rates.Add($"{(await clusters.RunAsync(storage, step, token)).PerSecond:N0}");
-        Console.WriteLine($"{storage}, writes/s after the start, {step.Seconds} s each: {string.Join("  ", rates)}");
+        while (rates.Count < ColdSteps) rates.Add($"{(await cluster.RunAsync(step, token)).PerSecond:N0}");
+        Console.WriteLine($"{step.Storage}, writes/s after the start, {step.Seconds} s each: {string.Join("  ", rates)}");
+    }
+
+    private static async Task WarmUpAsync(
+        CartCluster cluster, CartStorage[] storages, CartLoad[] loads, TimeSpan limit, CancellationToken token)
+    {
+        var clock = Stopwatch.StartNew();
+        long compiled = 0, before;
+        do
+        {
+            before = compiled;
+            foreach (CartStorage storage in storages)
+            {
+                // Few activations, because their grains stay in memory.
+                foreach (CartLoad load in loads)
+                    compiled = (await cluster.RunAsync(
+                        load with { Storage = storage, Seconds = load.Activates ? 0.05 : load.Seconds }, token)).CompiledMethods;
+            }
+            await Task.Delay(CompilerPause, token);
+        }
+        while (compiled - before >= QuietMethods && clock.Elapsed < limit);
+        Console.WriteLine($"Warm after {clock.Elapsed.TotalSeconds:F0} s; {compiled - before} methods were compiled last.");
     }
 
     private static async Task CompareAsync(
-        CartClusters clusters, CartStorage[] storages, CartLoad writes, int rounds, CancellationToken token)
+        CartCluster cluster, CartStorage[] storages, CartLoad load, int rounds, MarkdownTable table, CancellationToken token)
     {
-        var table = new MarkdownTable("work", "storage", "calls/s", "p50 ms", "p99 ms", "slowest ms",
-            $"times {storages[^1]}");
-        foreach (CartLoad load in (CartLoad[])[writes, writes with { Callers = 1 }, writes with { Activates = true }])
+        var runs = storages.ToDictionary(storage => storage, _ => new List<CartRun>());
+        for (int round = 0; round < rounds; round++)
+            foreach (CartStorage storage in storages.Shuffle())
+                runs[storage].Add(await cluster.RunAsync(load with { Storage = storage }, token));
+        foreach ((CartStorage storage, List<CartRun> own) in runs)
         {
-            // Activation runs code that the writes have not warmed.
-            foreach (CartStorage storage in load.Activates ? storages : [])
-                await clusters.RunAsync(storage, load with { Seconds = 4 * load.Seconds }, token);
-            var runs = storages.ToDictionary(storage => storage, _ => new List<CartRun>());
-            for (int round = 0; round < rounds; round++)
-                foreach (CartStorage storage in storages)
-                    runs[storage].Add(await clusters.RunAsync(storage, load, token));
-            foreach ((CartStorage storage, List<CartRun> own) in runs)
-            {
-                Samples rates = Of(own, run => run.PerSecond);
-                table.Add(
-                    [$"{load.Callers} {(load.Activates ? "activate" : "write")}", $"{storage}", rates.ToString("N0"),
-                    Of(own, run => run.P50Milliseconds).ToString("0.00"), Of(own, run => run.P99Milliseconds)
-                        .ToString("0.0"),
-                    $"{own.Max(run => run.MostMilliseconds):0}",
-                    rates.DividedBy(Of(runs[storages[^1]], run => run.PerSecond)).ToString("0.00")]);
-            }
+            double calls = own.Sum(run => run.Calls);
+            table.Add([$"{load.Callers} {(load.Activates ? "activate" : "write")}", $"{storage}",
+                $"{calls / own.Sum(run => run.Seconds):N0}",
+                $"{Median(own, run => run.P50Milliseconds):0.00}", $"{Median(own, run => run.P99Milliseconds):0.0}",
+                // PostgreSQL's processes are not counted.
+                storage == CartStorage.AdoNet ? "" : $"{own.Sum(run => run.ProcessorTime.TotalMicroseconds) / calls:N0}",
+                DescribeRatio([.. own.Zip(runs[storages[^1]], (ours, theirs) => Math.Log(ours.PerSecond / theirs.PerSecond))])]);
         }
-        Console.WriteLine();
-        table.Write(Console.Out);
     }
 
-    private static Samples Of(List<CartRun> runs, Func<CartRun, double?> figure) => Samples.Of(runs.Select(figure));
+    private static double Median(List<CartRun> runs, Func<CartRun, double> figure) =>
+        runs.Select(figure).Order().ElementAt(runs.Count / 2);
+
+    /// <summary>The geometric mean and its 95 % interval, with an approximation of Student's t.</summary>
+    private static string DescribeRatio(double[] logarithms)
+    {
+        (double mean, int freedom) = (logarithms.Average(), logarithms.Length - 1);
+        double error = Math.Sqrt(logarithms.Sum(one => (one - mean) * (one - mean)) / freedom / logarithms.Length);
+        return $"{Math.Exp(mean):0.00} +-{100 * (1.96 + (2.7 / freedom)) * error:0} %";
+    }
 }

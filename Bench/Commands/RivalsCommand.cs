@@ -4,7 +4,7 @@ using Orleans.Raft.CommandLine;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Compares running silos with etcd, ZooKeeper and PostgreSQL.</summary>
+/// <summary>Compares running silos with etcd and PostgreSQL.</summary>
 internal sealed class RivalsCommand(BenchOptions options)
 {
     private const int CallersMax = 4096;
@@ -15,14 +15,8 @@ internal sealed class RivalsCommand(BenchOptions options)
         AllowMultipleArgumentsPerToken = true,
     };
 
-    private readonly Option<string?> _zooKeeper =
-        new("--zookeeper") { Description = "ZooKeeper's endpoints: host:port,... (all members)." };
-
     private readonly Option<string?> _postgres =
         new("--postgresql") { Description = "PostgreSQL's endpoints: host:port,... (the primary, then its standby)." };
-
-    private readonly Option<int> _sessions =
-        BenchOptions.Count("--zookeeper-connections", 1, 1000, "Connections to ZooKeeper's leader.", 8);
 
     private readonly Option<int> _rows =
         BenchOptions.Count("--postgresql-rows", 1, CallersMax, "The most rows in one statement.", 16);
@@ -36,9 +30,9 @@ internal sealed class RivalsCommand(BenchOptions options)
     public Command Create()
     {
         var command = new Command("rivals",
-            "Puts and gets of running silos, etcd, ZooKeeper and PostgreSQL in turn. Bench/compare starts them all.")
+            "Puts and gets of running silos, etcd and PostgreSQL in turn. Bench/compare starts them all.")
         {
-            _gateways, options.Etcd, options.EtcdConnections, _zooKeeper, _sessions, _postgres, _rows, options.Clients,
+            _gateways, options.Etcd, options.EtcdConnections, _postgres, _rows, options.Clients,
             _seconds, _warmUp, _runs, options.Keys, options.ValueBytes, options.Seed,
         };
         command.SetAction(RunAsync);
@@ -54,7 +48,7 @@ internal sealed class RivalsCommand(BenchOptions options)
             [.. (parsed.GetValue(_gateways) ?? []).Select(list => EndpointList.Parse(_gateways.Name, list))];
         IContender[] rivals = [.. Rivals(parsed)];
         if (clusters.Length + rivals.Length == 0)
-            return StrictCommandLine.Refuse("Name a store with --gateways, --etcd, --zookeeper or --postgresql.");
+            return StrictCommandLine.Refuse("Name a store with --gateways, --etcd or --postgresql.");
         var comparison = new Comparison(new LoadPlan(callers.Max(), TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
             TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), parsed.GetValue(options.Keys),
             parsed.GetValue(options.ValueBytes), (ulong)parsed.GetValue(options.Seed)), Console.Error);
@@ -82,7 +76,6 @@ internal sealed class RivalsCommand(BenchOptions options)
     {
         if (Read(options.Etcd) is { } etcd)
             yield return new EtcdContender(etcd, parsed.GetValue(options.EtcdConnections));
-        if (Read(_zooKeeper) is { } members) yield return new ZooKeeperContender(members, parsed.GetValue(_sessions));
         if (Read(_postgres) is { } servers) yield return new PostgresContender(servers, parsed.GetValue(_rows));
 
         DnsEndPoint[]? Read(Option<string?> option) =>

@@ -1,4 +1,25 @@
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using Orleans.Runtime.Placement;
+
 namespace Orleans.Raft.Bench;
+
+/// <summary>Where a grain class keeps its states. The name is also that of its grain type and of its storage.</summary>
+internal enum CartStorage
+{
+    Raft,
+
+    /// <summary>The control, which shows the noise.</summary>
+    RaftTwin,
+
+    /// <summary>The store with Orleans' own grain directory, which the rivals use too.</summary>
+    RaftWithoutDirectory,
+    RaftBinary,
+    AdoNet,
+    RedisBinary,
+    RedisReplicated,
+    Redis,
+}
 
 internal interface ICartGrain : IGrainWithIntegerKey
 {
@@ -15,11 +36,62 @@ internal sealed class Cart
     public string Text { get; set; } = new('x', 200);
 }
 
-internal sealed class CartGrain([PersistentState("cart")] IPersistentState<Cart> cart) : Grain, ICartGrain
+internal abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
 {
+    public const string StoreDirectory = "carts";
+
     public Task Write()
     {
         cart.State.Count++;
         return cart.WriteStateAsync();
+    }
+}
+
+[GrainType(nameof(CartStorage.Raft)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class RaftCart(
+    [PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RaftTwin)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class RaftTwinCart(
+    [PersistentState("cart", nameof(CartStorage.RaftTwin))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RaftWithoutDirectory)), ByKeyPlacement]
+internal sealed class RaftWithoutDirectoryCart(
+    [PersistentState("cart", nameof(CartStorage.RaftWithoutDirectory))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RaftBinary)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class RaftBinaryCart(
+    [PersistentState("cart", nameof(CartStorage.RaftBinary))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.AdoNet)), ByKeyPlacement]
+internal sealed class AdoNetCart(
+    [PersistentState("cart", nameof(CartStorage.AdoNet))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RedisBinary)), ByKeyPlacement]
+internal sealed class RedisBinaryCart(
+    [PersistentState("cart", nameof(CartStorage.RedisBinary))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RedisReplicated)), ByKeyPlacement]
+internal sealed class RedisReplicatedCart(
+    [PersistentState("cart", nameof(CartStorage.RedisReplicated))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Redis)), ByKeyPlacement]
+internal sealed class RedisCart(
+    [PersistentState("cart", nameof(CartStorage.Redis))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+/// <summary>Puts a third of the grains on each silo.</summary>
+[GenerateSerializer]
+internal sealed class ByKeyPlacement : PlacementStrategy;
+
+[AttributeUsage(AttributeTargets.Class)]
+internal sealed class ByKeyPlacementAttribute() : PlacementAttribute(new ByKeyPlacement());
+
+/// <param name="ports">The silos' ports, in the order of their numbers.</param>
+internal sealed class ByKeyDirector(int[] ports) : IPlacementDirector
+{
+    public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    {
+        int port = ports[target.GrainIdentity.GetIntegerKey() % ports.Length];
+        return Task.FromResult(context.GetCompatibleSilos(target).Single(silo => silo.Endpoint.Port == port));
     }
 }

@@ -1,39 +1,40 @@
 using System.Diagnostics;
-using System.Net;
+using System.Runtime;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Persistence;
+using Orleans.Runtime.Hosting;
+using Orleans.Serialization;
 using Orleans.Storage;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Where an application keeps its states.</summary>
-internal enum CartStorage
-{
-    Raft,
-    Redis,
-    AdoNet,
-    RaftBinary,
-    RedisBinary,
+/// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has three of its own.</param>
+internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates, double Seconds);
 
-    /// <summary>The store with Orleans' own grain directory, which the rivals use too.</summary>
-    RaftWithoutDirectory,
+/// <param name="CompiledMethods">How many the JIT compiler of the first silo has compiled so far.</param>
+internal sealed record CartRun(
+    int Calls, double Seconds, double P50Milliseconds, double P99Milliseconds, long CompiledMethods)
+{
+    /// <summary>What the silos and the servers have used meanwhile.</summary>
+    public TimeSpan ProcessorTime { get; init; }
+
+    public double PerSecond => Calls / Seconds;
 }
 
-/// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has its own.</param>
-internal sealed record CartLoad(int Callers, bool Activates, double Seconds);
-
-internal sealed record CartRun(double PerSecond, double P50Milliseconds, double P99Milliseconds,
-    double MostMilliseconds);
+/// <summary>The connection strings of the rivals; null for one that is not measured.</summary>
+internal sealed record CartServers(string? Redis, string? ReplicatedRedis, string? Database);
 
 /// <summary>One of three silos of an application with default settings. The first also makes the load.</summary>
 /// <param name="Ports">The silos' ports, and then the seeds'.</param>
-/// <param name="Server">The data directory, or the connection string.</param>
-internal sealed record CartSilo(CartStorage Storage, int Number, int[] Ports, string Server)
+internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartServers Servers)
 {
     public const string StepName = "cart-silo";
     public const int Count = 3;
+
+    private long _newestKey = int.MaxValue;
 
     /// <summary>Answers each line of its input with a run, until the input ends.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -42,18 +43,14 @@ internal sealed record CartSilo(CartStorage Storage, int Number, int[] Ports, st
         await host.StartAsync(cancellationToken);
         Console.WriteLine(ApplicationSilo.Ready);
         var grains = host.Services.GetRequiredService<IGrainFactory>();
-        long newest = int.MaxValue;
         while (await Task.Factory.StartNew(Console.ReadLine, cancellationToken, TaskCreationOptions.LongRunning,
             TaskScheduler.Default) is { } line)
-        {
-            CartLoad load = JsonSerializer.Deserialize<CartLoad>(line)!;
-            Console.WriteLine(JsonSerializer.Serialize(await MeasureAsync(load, caller =>
-                grains.GetGrain<ICartGrain>(load.Activates ? Interlocked.Increment(ref newest) : caller).Write())));
-        }
+            Console.WriteLine(JsonSerializer.Serialize(await MeasureAsync(grains, JsonSerializer.Deserialize<CartLoad>(line)!)));
     }
 
-    private static async Task<CartRun> MeasureAsync(CartLoad load, Func<int, Task> write)
+    private async Task<CartRun> MeasureAsync(IGrainFactory grains, CartLoad load)
     {
+        var type = GrainType.Create($"{load.Storage}");
         var clock = Stopwatch.StartNew();
         List<double>[] byCaller = await Task.WhenAll(
             Enumerable.Range(0, load.Callers).Select(caller => Task.Run(async () =>
@@ -61,8 +58,11 @@ internal sealed record CartSilo(CartStorage Storage, int Number, int[] Ports, st
             List<double> milliseconds = [];
             do
             {
+                // With one grain each, the callers of local grains would make most of the calls.
+                long key = load.Activates ? Interlocked.Increment(ref _newestKey)
+                    : (Count * caller) + ((caller + milliseconds.Count) % Count);
                 long start = Stopwatch.GetTimestamp();
-                await write(caller);
+                await grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key))).Write();
                 milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
             }
             while (clock.Elapsed.TotalSeconds < load.Seconds);
@@ -71,33 +71,50 @@ internal sealed record CartSilo(CartStorage Storage, int Number, int[] Ports, st
         double seconds = clock.Elapsed.TotalSeconds;
         double[] all = [.. byCaller.SelectMany(milliseconds => milliseconds)];
         Array.Sort(all);
-        return new CartRun(all.Length / seconds, all[all.Length / 2], all[(int)(all.Length * 0.99)], all[^1]);
+        return new CartRun(
+            all.Length, seconds, all[all.Length / 2], all[(int)(all.Length * 0.99)], JitInfo.GetCompiledMethodCount());
     }
 
     private void Configure(ISiloBuilder silo)
     {
-        if (Storage is CartStorage.RaftBinary or CartStorage.RedisBinary)
-            silo.Services.AddSingleton<IGrainStorageSerializer, OrleansGrainStorageSerializer>();
-        if (Storage is CartStorage.Raft or CartStorage.RaftBinary) silo.UseOrleansRaft(ConfigureStore);
-        else if (Storage == CartStorage.RaftWithoutDirectory)
-            silo.UseOrleansRaftClustering(ConfigureStore).AddOrleansRaftGrainStorageAsDefault();
-        else ConfigureRival(silo);
+        silo.UseOrleansRaftClustering(options =>
+        {
+            (options.Name, options.DataDirectory) = ($"silo-{Number}", Path.Combine(Directory, $"silo-{Number}"));
+            options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
+            (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
+        });
+        silo.AddPlacementDirector<ByKeyPlacement>(_ => new ByKeyDirector(Ports[..Count]));
+        silo.AddOrleansRaftGrainDirectory(CartGrain.StoreDirectory).AddOrleansRaftGrainStorage(nameof(CartStorage.Raft))
+            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftTwin))
+            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftWithoutDirectory))
+            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftBinary));
+        UseBinary<Configuration.OrleansRaftGrainStorageOptions>(silo, CartStorage.RaftBinary);
+        if (Servers.Database is { } database)
+            silo.AddAdoNetGrainStorage(nameof(CartStorage.AdoNet),
+                options => (options.Invariant, options.ConnectionString) = ("Npgsql", database));
+        if (Servers.Redis is { } redis) AddRedis(silo, redis);
+        if (Servers.ReplicatedRedis is { } primary) AddReplicatedRedis(silo, primary);
     }
 
-    private void ConfigureStore(OrleansRaftSiloOptions options)
+    private static void AddRedis(ISiloBuilder silo, string server)
     {
-        (options.Name, options.DataDirectory) = ($"silo-{Number}", Path.Combine(Server, $"{Storage}-{Number}"));
-        options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
-        (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
+        foreach (CartStorage storage in (CartStorage[])[CartStorage.Redis, CartStorage.RedisBinary])
+            silo.AddRedisGrainStorage($"{storage}", options => options.ConfigurationOptions = ConfigurationOptions.Parse(server));
+        UseBinary<RedisStorageOptions>(silo, CartStorage.RedisBinary);
     }
 
-    private void ConfigureRival(ISiloBuilder silo)
+    private static void AddReplicatedRedis(ISiloBuilder silo, string server)
     {
-        silo.UseLocalhostClustering(Ports[Number], 0, new IPEndPoint(IPAddress.Loopback, Ports[0]), $"{Storage}");
-        if (Storage == CartStorage.AdoNet)
-            silo.AddAdoNetGrainStorageAsDefault(
-                options => (options.Invariant, options.ConnectionString) = ("Npgsql", Server));
-        else silo.AddRedisGrainStorageAsDefault(
-            options => options.ConfigurationOptions = ConfigurationOptions.Parse(Server));
+        const string Primary = "primary";
+        IConnectionMultiplexer shared = ConnectionMultiplexer.Connect(server);
+        silo.AddRedisGrainStorage(Primary, options => (options.ConfigurationOptions, options.CreateMultiplexer) =
+            (ConfigurationOptions.Parse(server), _ => Task.FromResult((shared, true))));
+        silo.Services.AddGrainStorage(nameof(CartStorage.RedisReplicated),
+            (services, _) => new ReplicatedRedis(services.GetRequiredKeyedService<IGrainStorage>(Primary), shared));
     }
+
+    private static void UseBinary<TOptions>(ISiloBuilder silo, CartStorage storage)
+        where TOptions : class, IStorageProviderSerializerOptions => silo.Services.AddOptions<TOptions>($"{storage}")
+        .Configure<Serializer>((options, serializer) =>
+            options.GrainStorageSerializer = new OrleansGrainStorageSerializer(serializer));
 }

@@ -66,7 +66,7 @@ public sealed class RivalTests
     [InlineData("host:99999")]
     [InlineData("host:1/path")]
     public void An_endpoint_must_be_a_host_and_a_port(string list) =>
-        Assert.Throws<BenchException>(() => EndpointList.Parse("--zookeeper", list));
+        Assert.Throws<BenchException>(() => EndpointList.Parse("--postgresql", list));
 
     [Fact]
     public void Processor_time_includes_kernel_time_and_exited_child_processes() => Assert.Equal(

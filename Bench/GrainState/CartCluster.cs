@@ -1,0 +1,107 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json;
+using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Three silos with all storages, and the servers that they need. All are removed when this is disposed.</summary>
+internal sealed class CartCluster(string parentDirectory, int connections) : IAsyncDisposable
+{
+    /// <summary>Lets what a run has left to do, such as the followers' last entries, count for that run.</summary>
+    private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(15);
+
+    private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
+    private readonly List<Process> _processes = [];
+    private Process? _caller;
+    private PostgresServer? _database;
+
+    private TimeSpan ProcessorTime => TimeSpan.FromTicks(_processes.Sum(process => process.TotalProcessorTime.Ticks));
+
+    public async Task StartAsync(CartStorage[] storages, CancellationToken token)
+    {
+        if (storages.Contains(CartStorage.AdoNet)) _database = await ApplicationCluster.StartDatabaseAsync(_data.Path);
+        var servers = new CartServers(
+            storages.Contains(CartStorage.Redis) || storages.Contains(CartStorage.RedisBinary)
+                ? $"127.0.0.1:{await StartRedisAsync(primary: null, token)}"
+                : null,
+            storages.Contains(CartStorage.RedisReplicated) ? await StartReplicatedRedisAsync(token) : null,
+            _database is null ? null : ApplicationSilo.Tune(_database.ConnectionString(), $"Maximum Pool Size={connections}"));
+        int[] ports = [.. Enumerable.Range(0, 2 * CartSilo.Count).Select(_ => Ports.FreePort())];
+        Process[] silos =
+            [.. Enumerable.Range(0, CartSilo.Count).Select(number => StartSilo(new(number, ports, _data.Path, servers)))];
+        foreach (Process silo in silos)
+        {
+            if (await silo.StandardOutput.ReadLineAsync(token) != ApplicationSilo.Ready)
+                throw new BenchException("A silo did not start; its error is above.");
+        }
+        _caller = silos[0];
+        // Grains can be placed on a silo only once its manifest has arrived.
+        await Task.Delay(TimeSpan.FromSeconds(2), token);
+    }
+
+    public async Task<CartRun> RunAsync(CartLoad load, CancellationToken token)
+    {
+        TimeSpan before = ProcessorTime;
+        await _caller!.StandardInput.WriteLineAsync(JsonSerializer.Serialize(load));
+        string? answer = await _caller.StandardOutput.ReadLineAsync(token);
+        await Task.Delay(Aftermath, token);
+        return answer is ['{', ..]
+            ? JsonSerializer.Deserialize<CartRun>(answer)! with { ProcessorTime = ProcessorTime - before }
+            : throw new BenchException($"A write to {load.Storage} has failed. {answer}");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await ChildProcess.KillAllAsync(_processes);
+        if (_database is not null) await _database.DisposeAsync();
+        _data.Dispose();
+    }
+
+    private Process StartSilo(CartSilo silo)
+    {
+        ProcessStartInfo info = ChildProcess.Self(CartSilo.StepName, JsonSerializer.Serialize(silo));
+        // This program has settings of its own. These are the defaults of an ASP.NET Core application, in hexadecimal.
+        info.Environment.TryAdd("DOTNET_GCDynamicAdaptationMode", "1");
+        info.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "46");
+        return Start(info);
+    }
+
+    private Process Start(ProcessStartInfo info)
+    {
+        info.RedirectStandardInput = info.RedirectStandardOutput = true;
+        _processes.Add(Process.Start(info)!);
+        return _processes[^1];
+    }
+
+    private async Task<string> StartReplicatedRedisAsync(CancellationToken token)
+    {
+        int primary = await StartRedisAsync(primary: null, token);
+        for (int replica = 0; replica < 2; replica++) await StartRedisAsync(primary, token);
+        return $"127.0.0.1:{primary}";
+    }
+
+    /// <param name="primary">The port of the server to replicate; null for a primary.</param>
+    /// <returns>The server's port.</returns>
+    private async Task<int> StartRedisAsync(int? primary, CancellationToken token)
+    {
+        int port = Ports.FreePort();
+        string[] role = primary is null ? ["--repl-diskless-sync-delay", "0"] : ["--replicaof", "127.0.0.1", $"{primary}"];
+        try
+        {
+            Process redis = Start(new ProcessStartInfo("redis-server", ["--bind", "127.0.0.1", "--port", $"{port}",
+                "--dir", Directory.CreateDirectory(Path.Combine(_data.Path, $"redis-{port}")).FullName, "--save", "",
+                "--appendonly", "yes", "--appendfsync", "always", .. role]));
+            string ready = primary is null ? "Ready to accept connections" : "sync: Finished with success";
+            while (!(await redis.StandardOutput.ReadLineAsync(token) ?? throw new BenchException("Redis did not start."))
+                .Contains(ready, StringComparison.Ordinal)) continue;
+            _ = redis.StandardOutput.BaseStream.CopyToAsync(Stream.Null, token);
+            return port;
+        }
+        catch (Win32Exception)
+        {
+            throw new BenchException("redis-server is not on the PATH. Install it, or leave Redis out of --storages.");
+        }
+    }
+}
