@@ -12,7 +12,8 @@ public static class OrleansRaftOutboxExtensions
     /// <summary>
     /// Holds an event back until the grain's next <c>WriteStateAsync</c> or <c>ClearStateAsync</c>. The event is
     /// published exactly if that write is stored. <c>ReadStateAsync</c> drops it. If the write fails, the event goes only
-    /// with a repeat of that write, unless the grain calls <see cref="KeepStagedEvents"/>.
+    /// with a repeat of that write, or with a write that claims the same unique values after an index has refused it. To keep
+    /// it for any later write, call <see cref="KeepStagedEvents"/>.
     /// </summary>
     /// <param name="item">Serialized at once, with the request context.</param>
     /// <exception cref="ArgumentException">The stream's provider is not one of Orleans.Raft, or the grain would have

@@ -7,8 +7,8 @@ namespace Orleans.Raft.Streaming;
 /// <summary>The events that an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
 /// Invariant: an event is stored only with the change that it describes. After a failed write the grain may have undone
-/// that change, which only an unchanged value rules out. A write that is repeated after a lost answer expects the same
-/// version, so at most one of the attempts is applied.
+/// that change, unless the state, or the unique values that were refused, are unchanged. A write that is repeated after a
+/// lost answer expects the same version, so at most one of the attempts is applied.
 /// </remarks>
 internal sealed class Outbox(Func<string, Publisher> publisherOf)
 {
