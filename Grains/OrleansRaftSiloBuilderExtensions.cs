@@ -36,7 +36,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SiloTransportClient>();
         services.AddSingleton<Departures>();
         services.AddSingleton<SiloVersions>();
-        services.AddSingleton<SiloNetwork>();
+        services.AddSingleton<SiloNetwork>().AddSingleton<DirectLinks>().AddSingleton<LinkHost>();
         services.AddSingleton<SiloSurroundings>();
         services.AddSingleton(s => new SiloNodes(s.GetRequiredService<IOptions<OrleansRaftOptions>>(),
             s.GetRequiredService<ILocalSiloDetails>(),

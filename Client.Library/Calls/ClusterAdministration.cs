@@ -90,6 +90,7 @@ internal sealed class ClusterAdministration(
         ClockOffset = node.ClockOffset,
         CertificateEnd = node.CertificateEnd,
         Notice = node.Notice,
+        DirectLinks = node.DirectLinks,
     };
 
     private static ReplicaView ToView(NodeName node, PeerInfo peer) => new(

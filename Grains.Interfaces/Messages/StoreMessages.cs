@@ -139,6 +139,10 @@ public sealed record NodeStatusMessage(
 
     [Id(18)]
     public bool EngineSlowsWrites { get; init; }
+
+    /// <summary>Null before version 0.4.0.</summary>
+    [Id(19)]
+    public string[]? DirectLinks { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

@@ -127,7 +127,11 @@ public sealed class SiloNode : IAsyncDisposable
         _handOver.BeginAsync(FormedStore, limit, leaves);
 
     internal SiloViewMessage View() => FormedStore is { } store
-        ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options), Peers.DescribeAll(store))
+        ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options) with
+        {
+            DirectLinks = [.. store.Directory.Nodes.Select(node => node.Name).Where(_network.IsLinked).Order()
+                .Select(node => node.Value)],
+        }, Peers.DescribeAll(store))
         : new SiloViewMessage(Name.Value, null, []) { HasStore = _store?.Storage.Formation is not null };
 
     /// <summary>

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [Reentrant, NoProfiling]
 internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggerFactory,
-    SiloNodes nodes, SiloRoutes routes, Departures departures, OldSiloGuard guard)
+    SiloNodes nodes, SiloRoutes routes, Departures departures, OldSiloGuard guard, DirectLinks links, LinkHost linkHost)
     : GrainService(id, silo, loggerFactory), ISiloTransport, IIncomingGrainCallFilter
 {
     // Frames are unpacked on the node loop, so that all messages of a frame are delivered before any of the receiving
@@ -22,6 +22,16 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
         nodes.Loop, maxConcurrencyLevel: 1, maxItemsPerTask: FrameWindow.MaxFrames).ExclusiveScheduler;
 
     private readonly ILogger _logger = loggerFactory.CreateLogger<SiloTransport>();
+
+    public override Task Init(IServiceProvider serviceProvider)
+    {
+        // A slot can move to another silo, so its frames must name their node.
+        if (nodes.Options is { Slots: null, StoresData: true }) links.Start(linkHost);
+        return base.Init(serviceProvider);
+    }
+
+    public Task<LinkInvitation?> InviteToLink(SiloAddress caller, int version) =>
+        Task.FromResult(version == LinkMessage.Version ? links.Invite(caller) : null);
 
     public Task Invoke(IIncomingGrainCallContext context) => guard.InvokeAsync(context, nodes.SiloName);
 

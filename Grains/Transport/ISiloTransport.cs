@@ -44,6 +44,11 @@ internal interface ISiloTransport : IGrainService
     [Alias("GetJobs"), ResponseTimeout("00:00:01")]
     Task<JobMessage[]> GetJobs();
 
+    /// <summary>Lets a silo open a direct link. Silos before version 0.4.0 lack this method.</summary>
+    /// <returns>Null if this silo has no port for links, or does not speak that version of their format.</returns>
+    [Alias("InviteToLink"), ResponseTimeout("00:00:05")]
+    Task<LinkInvitation?> InviteToLink(SiloAddress caller, int version);
+
     /// <summary>Whether the grains of this silo, which is stopping, still need the store.</summary>
     [Alias("HasGrains"), ResponseTimeout("00:00:05")]
     Task<bool> HasGrains();

@@ -8,20 +8,30 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Sends frames to other silos. Each link sends one frame at a time, and periodically waits until a frame is confirmed
-/// or times out (<see cref="FrameWindow"/>). As a result, each link sends only one frame per timeout period to a silo
-/// that hangs. Nothing is sent to a silo that is known to be gone.
+/// Sends frames to other silos: on a <see cref="DirectLink"/> while one works, or else in Orleans' messages. There each
+/// sender has one frame under way, and periodically waits until a frame is confirmed or times out
+/// (<see cref="FrameWindow"/>). As a result, it sends only one frame per timeout period to a silo that hangs. Nothing
+/// is sent to a silo that is known to be gone.
 /// </summary>
 internal sealed class SiloNetwork(
-    NodePlaces places, SiloTransportClient transports, IOptions<OrleansRaftOptions> options,
+    NodePlaces places, SiloTransportClient transports, DirectLinks links, IOptions<OrleansRaftOptions> options,
     ILogger<SiloNetwork> logger) : INetwork
 {
     private volatile Dictionary<SiloAddress, RemoteSilo> _silos = [];
 
     public ValueTask SendAsync(NodeName to, ReadOnlyMemory<byte> frame) =>
-        (places.Find(to) ?? places.FindLeaving(to)) is { } address
-            ? DeliverAsync(to, address, frame)
-            : ValueTask.CompletedTask;
+        (places.Find(to) ?? places.FindLeaving(to)) is not { } address ? ValueTask.CompletedTask
+        : links.Find(address)?.TrySend(frame.Span) is { } sent ? new ValueTask(sent)
+        : DeliverAsync(to, address, frame);
+
+    /// <summary>Sends a request on the direct link to a node's silo; null if there is none that works.</summary>
+    public Task<GroupReply>? AskDirectly(NodeName node, GroupId group, GroupRequest request, TimeSpan limit) =>
+        (places.Find(node) ?? places.FindLeaving(node)) is { } address
+            ? links.Find(address)?.TryAsk(group, request, limit)
+            : null;
+
+    /// <summary>Whether frames and requests to a node take a direct link now.</summary>
+    public bool IsLinked(NodeName node) => places.Find(node) is { } address && links.IsInUse(address);
 
     /// <summary>Whether a node is unreachable because no running or stopping silo hosts it.</summary>
     public bool IsAway(NodeName node) => (places.Find(node) ?? places.FindLeaving(node)) is null;

@@ -13,9 +13,7 @@ internal sealed partial class KvGrain : IIncomingGrainCallFilter
     Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) =>
         gateway is not null && IsClientOfGateway(context.SourceId) ? CountReplyAsync(context, gateway) : context.Invoke();
 
-    /// <summary>Orleans gives this prefix to the client inside a silo, whose replies cross no socket.</summary>
-    private static bool IsClientOfGateway(GrainId? caller) =>
-        caller is { } id && id.IsClient() && !id.Key.AsSpan().StartsWith("hosted-"u8);
+    private static bool IsClientOfGateway(GrainId? caller) => caller is { } id && id.IsClient() && !SiloVersions.IsSilo(id);
 
     private static async Task CountReplyAsync(IIncomingGrainCallContext context, GatewayLoad load)
     {
@@ -36,7 +34,7 @@ internal sealed partial class KvGrain : IIncomingGrainCallFilter
     /// Runs a call that can have a large result. It resumes outside the grain's turns, because results that waited for a
     /// turn would not be counted yet, and could fill the heap.
     /// </summary>
-    private static Task<T> ReadAsync<T>(Func<Task<T>> call, [CallerMemberName] string operation = "")
+    private static Task<T> OutsideTurnsAsync<T>(Func<Task<T>> call, [CallerMemberName] string operation = "")
     {
         var start = new Task<Task<T>>(() => GuardAsync(call, operation));
         start.RunSynchronously(TaskScheduler.Default);

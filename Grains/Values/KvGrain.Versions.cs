@@ -13,7 +13,7 @@ internal sealed partial class KvGrain
     private const int ReadsAtOnce = 128;
 
     public Task<KvVersionedValue?> Read(byte[] key, KvFamily family, KvConsistency consistency) =>
-        ReadAsync(async () =>
+        OutsideTurnsAsync(async () =>
     {
         using CallMemory.Share share = Reserve(SizeOf(key));
         KvVersionedValue? row = await ReadRowAsync(key, family, consistency);
@@ -22,7 +22,7 @@ internal sealed partial class KvGrain
     });
 
     public Task<KvVersionedValue?[]> ReadMany(byte[][] keys, KvFamily family, KvConsistency consistency) =>
-        ReadAsync(async () =>
+        OutsideTurnsAsync(async () =>
     {
         if (keys is null) throw new KeyValueArgumentException("BadArgument", "The list of keys is null.");
         if (keys.Length > MaxReadKeys)

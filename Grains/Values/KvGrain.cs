@@ -25,7 +25,7 @@ internal sealed partial class KvGrain(
     public Task Put(byte[] key, byte[] value, KvFamily family) =>
         GuardAsync(SizeOf(key, value), () => store.Client.PutAsync(key, value, (ColumnFamily)family));
 
-    public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => ReadAsync(async () =>
+    public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => OutsideTurnsAsync(async () =>
     {
         using CallMemory.Share share = Reserve(SizeOf(key));
         var options = new ReadOptions((ColumnFamily)family, (Consistency)consistency);
@@ -41,7 +41,7 @@ internal sealed partial class KvGrain(
         GuardAsync(SizeOf(key, suffix), () => store.Client.AppendAsync(key, suffix, (ColumnFamily)family));
 
     public Task<KvCompareAndSetResult> CompareAndSet(byte[] key, byte[]? expected, byte[]? replacement,
-        KvFamily family) => ReadAsync(async () =>
+        KvFamily family) => OutsideTurnsAsync(async () =>
     {
         using CallMemory.Share share = Reserve(SizeOf(key, expected, replacement));
         CompareAndSetResult result =
@@ -58,7 +58,7 @@ internal sealed partial class KvGrain(
             : store.Client.BatchAsync(
                 [.. writes.Select(w => new WriteOperation(w.Key, w.Value, (ColumnFamily)w.Family))]));
 
-    public Task<KvPage> Scan(KvScan scan) => ReadAsync(async () =>
+    public Task<KvPage> Scan(KvScan scan) => OutsideTurnsAsync(async () =>
     {
         if (scan is null) throw new KeyValueArgumentException("BadArgument", "The scan is null; it must name a range.");
         if (scan.PageRows is < 1 or > MaxPageRows)

@@ -6,8 +6,8 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>Reaches the store from inside a silo: a replica on this silo directly, and one on another silo by a grain
-/// call.</summary>
+/// <summary>Reaches the store from inside a silo: a replica on this silo by a plain call, and one on another silo by the
+/// direct link or a grain call.</summary>
 internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFactory grains) : IStoreConnection
 {
     private readonly ConcurrentDictionary<PeerKey, IRaftPeerGrain> _peers = new();
@@ -77,6 +77,9 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
         // Orleans would log an error for each call that it cannot place.
         if (nodes.Options.OutlivesGrains && nodes.Network.IsAway(node))
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: $"{node} is not up");
+        // If the replica is not running, nothing was proposed. The call to its grain then opens it, or says why not.
+        if (nodes.Network.AskDirectly(node, group, request, nodes.AttemptTimeout) is { } direct
+            && await direct is { Status: not GroupReplyStatus.Unavailable } reply) return reply;
         IRaftPeerGrain peer = _peers.GetOrAdd(new PeerKey(group, node), static (key, grains) =>
             grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains);
         using Activity? hidden = OwnTraffic.Hide();

@@ -39,6 +39,12 @@ internal sealed class SeedGroup : IAsyncDisposable
 
     public SeedLinks Links { get; }
 
+    /// <summary>Where other silos reach this one's port; null if it is not a seed.</summary>
+    public HostAddress? Address => _own?.Address;
+
+    /// <inheritdoc cref="SeedListener.ServeLink"/>
+    public void ServeLinks(Func<Guid, Stream, Task> serve) => _listener?.ServeLink = serve;
+
     /// <summary>The client that reads and writes the group's keys.</summary>
     public KvClient Store { get; }
 

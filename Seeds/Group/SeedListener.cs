@@ -12,6 +12,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
     : IAsyncDisposable
 {
     private const int MaxClientBodyBytes = 64 << 10;
+    private const int TicketBytes = 16;
 
     /// <summary>Callers say hello every second, so a connection that is unheard for this long is dead.</summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
@@ -22,6 +23,9 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
     private readonly CancellationTokenSource _stopping = new();
     private readonly SecurityLog _refusals = new(logger);
     private Task _accepting = Task.CompletedTask;
+
+    /// <summary>Gets the ticket and the connection of a silo that opens a direct link of the store.</summary>
+    public Func<Guid, Stream, Task>? ServeLink { get; set; }
 
     /// <exception cref="IOException">The port cannot be used.</exception>
     public void Start()
@@ -90,6 +94,12 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
                 SeedMessage message = await stream.ReadAsync(idle.Token);
                 if (!isSilo && !IsForClients(message))
                     throw new AuthenticationException($"it acts as a silo with {tls!.Caller}, but may only read");
+                if (message is { Kind: SeedMessageKind.Link, Body.Length: TicketBytes } && ServeLink is { } serve)
+                {
+                    idle.CancelAfter(Timeout.InfiniteTimeSpan);
+                    await serve(new Guid(message.Body.Span), stream.Rest);
+                    return;
+                }
                 if (message.Kind == SeedMessageKind.Hello) isOurs = await GreetAsync(stream, message, isSilo);
                 else if (isOurs && message.Kind == SeedMessageKind.Frame) node.Receive(message.Body.Span);
                 else if (isOurs && message.Kind == SeedMessageKind.Request)

@@ -18,6 +18,9 @@ internal enum SeedMessageKind : byte
     Request = 3,
 
     Answer = 4,
+
+    /// <summary>A ticket of 16 bytes, which makes the connection a direct link of the store. New in version 0.4.0.</summary>
+    Link = 5,
 }
 
 /// <param name="Call">Chosen by the caller and repeated in the answer.</param>
@@ -35,6 +38,9 @@ internal sealed class SeedStream(Stream stream) : IDisposable
 
     // Not disposed of: writers that still wait must get their turn, and then fail on the closed stream.
     private readonly SemaphoreSlim _writing = new(1);
+
+    /// <summary>The bytes after the last message that was read.</summary>
+    public Stream Rest => stream;
 
     /// <summary>The largest body that is read.</summary>
     public int MaxBodyBytes { get; set; } = 16 << 20;
@@ -80,14 +86,20 @@ internal sealed class SeedStream(Stream stream) : IDisposable
         return new SeedMessage(kind, BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(2)), body);
     }
 
-    /// <summary>Writes a message. If that fails, the stream is closed, and its reader learns of it.</summary>
-    public async Task SendAsync(SeedMessage message)
+    public static byte[] Encode(SeedMessage message)
     {
         byte[] bytes = new byte[HeaderBytes + message.Body.Length];
         (bytes[0], bytes[1]) = (Version, (byte)message.Kind);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(2), message.Call);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(6), message.Body.Length);
         message.Body.CopyTo(bytes.AsMemory(HeaderBytes));
+        return bytes;
+    }
+
+    /// <summary>Writes a message. If that fails, the stream is closed, and its reader learns of it.</summary>
+    public async Task SendAsync(SeedMessage message)
+    {
+        byte[] bytes = Encode(message);
         await _writing.WaitAsync();
         try
         {

@@ -27,7 +27,7 @@ internal static class SeedClustering
             provider.GetRequiredService<ILogger<SeedLifecycle>>()));
         services.AddMembership(provider => provider.GetRequiredService<LeavingMembershipTable>(),
             SeedEntrance.UnheardLimit);
-        services.AddSingleton<LoneSilo>().AddSingleton<SeedEntrance>();
+        services.AddSingleton<LoneSilo>().AddSingleton<SeedEntrance>().AddSingleton<ILinkPort, SeedLinkPort>();
         services.AddSingleton<SeedRecords>().AddSingleton<ISeedRecords>(p => p.GetRequiredService<SeedRecords>());
         EnteringLifetime.Wrap(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeedLifecycle>();

@@ -11,7 +11,8 @@ namespace Orleans.Raft.KeyValue;
 /// <remarks>
 /// Tasks may run concurrently: if a task arrives when the loop has been busy for a millisecond, the loop adds a thread.
 /// A heavy load therefore uses all cores. A long task delays the queue only until another task arrives, which happens
-/// at the next tick at the latest.
+/// at the next tick at the latest. A thread that has read messages from a socket can visit the loop, and then runs the
+/// tasks that they cause itself.
 /// </remarks>
 /// <param name="threads">Supplies the threads.</param>
 /// <param name="maxThreads">How many tasks may run at once.</param>
@@ -31,7 +32,46 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
     private int _workers;
     private long _workersChanged;
 
+    // The workers that have not got a thread yet. They may wait long if the application blocks the thread pool.
+    private int _starting;
+
     public override int MaximumConcurrencyLevel => maxThreads;
+
+    /// <summary>
+    /// Counts the present thread as a worker, so that the tasks which it queues wake no other thread. It must call
+    /// <see cref="EndVisit"/> soon.
+    /// </summary>
+    internal void BeginVisit()
+    {
+        long now = time.GetTimestamp();
+        lock (_lock)
+            if (_workers++ == 0) _workersChanged = now;
+    }
+
+    /// <summary>Runs the queued tasks for up to a slice, unless another worker has only just begun.</summary>
+    internal void EndVisit()
+    {
+        long now = time.GetTimestamp();
+        lock (_lock)
+        {
+            if (_workers - _starting > 1 && now - _workersChanged < _slice)
+            {
+                _workers--;
+                return;
+            }
+        }
+        if (RunSlice()) return;
+        lock (_lock)
+        {
+            if (_starting > 0)
+            {
+                _workers--;
+                return;
+            }
+            _starting++;
+        }
+        StartWorker(TaskCreationOptions.PreferFairness);
+    }
 
     protected override void QueueTask(Task task)
     {
@@ -39,8 +79,9 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
         lock (_lock)
         {
             _tasks.Enqueue(task);
-            if (_workers > 0 && (_workers == maxThreads || now - _workersChanged < _slice)) return;
+            if (_workers > 0 && (_workers >= maxThreads || now - _workersChanged < _slice)) return;
             _workers++;
+            _starting++;
             _workersChanged = now;
         }
         StartWorker(TaskCreationOptions.None);
@@ -59,13 +100,22 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
 
     private void Work()
     {
+        lock (_lock) _starting--;
+        if (RunSlice()) return;
+        lock (_lock) _starting++;
+        StartWorker(TaskCreationOptions.PreferFairness);
+    }
+
+    /// <returns>Whether no task is left. This thread is then no worker any more.</returns>
+    private bool RunSlice()
+    {
         long began = time.GetTimestamp();
         for (long now = began; now - began < _slice; now = time.GetTimestamp())
         {
-            if (TakeOrRest(now) is not { } task) return;
+            if (TakeOrRest(now) is not { } task) return true;
             TryExecuteTask(task);
         }
-        StartWorker(TaskCreationOptions.PreferFairness);
+        return false;
     }
 
     private Task? TakeOrRest(long now)

@@ -34,4 +34,10 @@ public sealed record NodeHealth(string Version)
 
     /// <summary>A warning, such as of missing TLS or of memory that runs low; null if there is none.</summary>
     public string? Notice { get; init; }
+
+    /// <summary>
+    /// The nodes that this one reaches on a direct link; it reaches the others by Orleans' messages. Null unless the node
+    /// is a silo of version 0.4.0 or later.
+    /// </summary>
+    public IReadOnlyList<string>? DirectLinks { get; init; }
 }

@@ -22,7 +22,8 @@ internal sealed class StatusCommand : ShellCommand
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
         A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
-        slows_writes=. With scheduled backups, the first line of `backups` follows.
+        slows_writes=. A silo adds direct_links=, the nodes that it reaches without Orleans' messages.
+        With scheduled backups, the first line of `backups` follows.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
         only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
         line for each background job, and with that of `upgrade status`:
@@ -110,6 +111,7 @@ internal sealed class StatusCommand : ShellCommand
             + (health.Engine is not { } engine ? "" : string.Create(CultureInfo.InvariantCulture,
                 $" engine_disk_bytes={engine.DiskBytes} cache_bytes={engine.CacheBytes} cache_hits={engine.CacheHits} "
                 + $"cache_misses={engine.CacheMisses} slows_writes={(engine.SlowsWrites ? "yes" : "no")}"))
+            + (health.DirectLinks is { } linked ? $" direct_links={Fields.Of(string.Join(',', linked))}" : "")
             + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
     }
 

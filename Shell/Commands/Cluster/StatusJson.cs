@@ -27,6 +27,7 @@ internal static class StatusJson
                 .Fraction("clockOffsetMs", health.ClockOffset?.TotalMilliseconds)
                 .Time("certificateEnd", health.CertificateEnd).Number("memoryLimitBytes", health.MemoryLimitBytes)
                 .Number("memoryRoomBytes", health.MemoryRoomBytes).Text("notice", health.Notice);
+            if (health.DirectLinks is { } linked) json.Texts("directLinks", linked);
             if (health.Engine is not { } engine) json.Null("engine");
             else
                 json.BeginObject("engine").Number("diskBytes", engine.DiskBytes).Number("cacheBytes", engine.CacheBytes)

@@ -36,6 +36,34 @@ public sealed class NodeLoopTests
     }
 
     [Fact]
+    public void A_visitor_runs_the_tasks_that_it_has_queued_and_wakes_no_thread()
+    {
+        var loop = (NodeLoop)_loop.Scheduler!;
+        loop.BeginVisit();
+        Queue("turn");
+        Assert.Empty(_done);
+        loop.EndVisit();
+        Assert.Equal(["turn"], _done);
+        Assert.Equal(0, _threads.RunUntilIdle());
+    }
+
+    [Fact]
+    public void A_visitor_leaves_its_tasks_to_a_running_worker_but_not_to_one_that_waits_for_the_pool()
+    {
+        var loop = (NodeLoop)_loop.Scheduler!;
+        _loop.StartNew(() =>
+        {
+            loop.BeginVisit();
+            Queue("inner turn");
+            loop.EndVisit();
+            _done.Add("outer turn");
+        });
+        loop.BeginVisit();
+        loop.EndVisit();
+        Assert.Equal(["outer turn", "inner turn"], _done);
+    }
+
+    [Fact]
     public void A_busy_loop_lets_other_work_of_its_thread_go_first()
     {
         _loop.StartNew(() => _time.Advance(NodeLoop.Slice));

@@ -32,6 +32,18 @@ public sealed class TlsPortTests(SecuredCluster cluster)
     }
 
     [Fact]
+    public async Task Silos_link_directly_with_TLS_and_a_client_cannot_even_with_a_ticket()
+    {
+        DirectLinks links = cluster.Silos[0].Get<DirectLinks>();
+        SiloAddress other = cluster.Silos[1].Get<ILocalSiloDetails>().SiloAddress;
+        await RaftTestCluster.WaitAsync("the silos are linked", () => links.IsInUse(other));
+        var tls = new ClusterTls(cluster.Authority.Equip(new OrleansRaftClientSecurityOptions(), "shop"), isSilo: false);
+        using Stream client = await Task.Run(() =>
+            LinkDialer.Connect(new("127.0.0.1", cluster.Seeds[0]), tls, links.Invite(other)!.Ticket, default));
+        Assert.Equal(0, await client.ReadAsync(new byte[1]).AsTask().WaitAsync(RaftTestCluster.Deadline));
+    }
+
+    [Fact]
     public async Task A_client_without_TLS_is_told_that_it_needs_it()
     {
         await Assert.ThrowsAsync<ConnectionFailedException>(() => cluster.ConnectAsync(_ => { }));

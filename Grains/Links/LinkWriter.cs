@@ -1,0 +1,111 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>
+/// Writes messages to a connection without ever blocking. Those that are added while the loop works, or while a write
+/// is under way, share the next system call. Thread-safe.
+/// </summary>
+internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposable
+{
+    /// <summary>Senders of frames wait while more than this is unsent. A larger buffer is not kept either.</summary>
+    internal const int UsualBytes = 1 << 20;
+
+    /// <summary>A connection that is this far behind is closed.</summary>
+    internal const int MostWaitingBytes = 32 << 20;
+
+    private readonly Lock _lock = new();
+    private ByteBuffer _waiting = new();
+    private ByteBuffer _writing = new();
+    private bool _isFlushing;
+    private bool _isClosed;
+    private TaskCompletionSource? _caughtUp;
+
+    /// <summary>Completes once little is waiting, or the connection is closed.</summary>
+    public Task CaughtUp
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _isClosed || _waiting.Length <= UsualBytes ? Task.CompletedTask
+                    : (_caughtUp ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+        }
+    }
+
+    /// <returns>False if the message will not be sent.</returns>
+    public bool TryWrite(LinkMessageKind kind, uint number, ReadOnlySpan<byte> start, ReadOnlySpan<byte> rest)
+    {
+        if ((long)start.Length + rest.Length > LinkMessage.MostBodyBytes) return false;
+        bool isAdded;
+        lock (_lock)
+        {
+            isAdded = !_isClosed && _waiting.Length <= MostWaitingBytes && TryAdd(kind, number, start, rest);
+            if (isAdded && _isFlushing) return true;
+            _isFlushing |= isAdded;
+        }
+        if (!isAdded)
+        {
+            // The other silo then stops waiting for replies on this connection, and opens a new one.
+            Dispose();
+            return false;
+        }
+        if (TaskScheduler.Current != loop) _ = FlushAsync();
+        else SharedWork.Start(static writer => ((LinkWriter)writer!).FlushAsync(), this, TaskCreationOptions.None, loop);
+        return true;
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            if (_isClosed) return;
+            _isClosed = true;
+            _caughtUp?.TrySetResult();
+        }
+        stream.Dispose();
+    }
+
+    /// <summary>A sender of frames expects no exception, and half a message would spoil all later ones.</summary>
+    private bool TryAdd(LinkMessageKind kind, uint number, ReadOnlySpan<byte> start, ReadOnlySpan<byte> rest)
+    {
+        int length = _waiting.Length;
+        try
+        {
+            LinkMessage.Write(_waiting, kind, number, start, rest);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            _waiting.Truncate(length);
+            return false;
+        }
+    }
+
+    private async Task FlushAsync()
+    {
+        try
+        {
+            // The caller's scheduler may be that of a grain, which can end before the write does.
+            while (TakeWaiting()) await stream.WriteAsync(_writing.WrittenMemory).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (DirectLink.IsBroken(failure))
+        {
+            Dispose();
+        }
+    }
+
+    private bool TakeWaiting()
+    {
+        if (_writing.Length > UsualBytes) _writing = new ByteBuffer();
+        else _writing.Clear();
+        lock (_lock)
+        {
+            (_waiting, _writing) = (_writing, _waiting);
+            _caughtUp?.TrySetResult();
+            _caughtUp = null;
+            return _isFlushing = _writing.Length > 0;
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>Connects the direct links to this silo's node, which has the silo's name.</summary>
+internal sealed class LinkHost(SiloNodes nodes, SiloVersions versions, IClusterMembershipService membership,
+    SiloTransportClient transports, ILocalSiloDetails self, ILogger<DirectLinks> logger) : ILinkHost
+{
+    /// <summary>
+    /// The feature level of the first silos with links. No level is higher yet. With one, requests must pass
+    /// <see cref="OldSiloGuard"/> here too.
+    /// </summary>
+    private const int LinksLevel = 3;
+
+    private readonly NodeName _node = new(nodes.SiloName);
+
+    public NodeLoop Loop => nodes.Loop;
+
+    public bool IsMember(SiloAddress silo) =>
+        membership.CurrentSnapshot.GetSiloStatus(silo) is not (SiloStatus.Dead or SiloStatus.None);
+
+    public async Task<LinkInvitation?> AskForInvitationAsync(SiloAddress silo)
+    {
+        // An older silo would log an error for the unknown call. One without the store has the highest level.
+        if (versions.Levels.GetValueOrDefault(silo) is < LinksLevel or int.MaxValue) return null;
+        using Activity? hidden = OwnTraffic.Hide();
+        return await transports.Of(silo).InviteToLink(self.SiloAddress, LinkMessage.Version);
+    }
+
+    public void Receive(ReadOnlySpan<byte> frame)
+    {
+        try
+        {
+            nodes.Find(_node)?.Store?.Receive(frame);
+        }
+        // The link's other messages do not depend on this frame.
+#pragma warning disable CA1031
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            NetworkLog.NotTaken(logger, failure, nodes.SiloName);
+        }
+    }
+
+    public Task<GroupReply>? ExecuteAsync(GroupId group, GroupRequest request) =>
+        nodes.FindReplica(group)?.Replica.ExecuteAsync(request);
+}

@@ -1,0 +1,56 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+
+namespace Orleans.Raft.Seeds;
+
+/// <summary>Opens a connection to a seed's port for a direct link of the store, with blocking calls only.</summary>
+internal static class LinkDialer
+{
+    /// <summary>Nodes send each other a sign of life several times a second, so a link that is this quiet is dead.</summary>
+    private static readonly TimeSpan QuietLimit = TimeSpan.FromSeconds(10);
+
+    /// <param name="closing">Closes the connection, at any time.</param>
+    /// <exception cref="IOException">No connection can be made.</exception>
+    public static Stream Connect(HostAddress address, ClusterTls? tls, Guid ticket, CancellationToken closing)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        Stream? stream = null;
+        CancellationTokenRegistration closer = closing.Register(socket.Dispose);
+        TlsHandshake? handshake = tls?.Begin(TlsPeer.Silo);
+        try
+        {
+            socket.ReceiveTimeout = socket.SendTimeout = (int)QuietLimit.TotalMilliseconds;
+            socket.Connect(address.Host, address.Port);
+            stream = new ClosingStream(socket, closer);
+            if (handshake is not null)
+            {
+                var secured = new SslStream(stream);
+                stream = secured;
+                secured.AuthenticateAsClient(handshake.AsClient(new()));
+            }
+            stream.Write(SeedStream.Encode(new SeedMessage(SeedMessageKind.Link, 0, ticket.ToByteArray())));
+            return stream;
+        }
+        catch (Exception failure) when (SeedStream.IsBroken(failure) || failure is CryptographicException)
+        {
+            stream?.Dispose();
+            closer.Dispose();
+            socket.Dispose();
+            throw new IOException(
+                $"{address}: {(failure is AuthenticationException ? handshake?.Problem : failure.Message)}", failure);
+        }
+    }
+
+    /// <summary>Ends the registration with the connection, because the token outlives many connections.</summary>
+    private sealed class ClosingStream(Socket socket, CancellationTokenRegistration closer)
+        : NetworkStream(socket, ownsSocket: true)
+    {
+        protected override void Dispose(bool disposing)
+        {
+            closer.Unregister();
+            base.Dispose(disposing);
+        }
+    }
+}
