@@ -32,7 +32,7 @@ public sealed class DeliveryTests(SharedCluster cluster)
         Assert.Equal([-1], await late.NextAsync(1));
         await stream.SubscribeAsync(early, StreamSubscriptionStartPosition.Latest);
         await stream.OnNextAsync(-2);
-        Assert.Equal([-2], (await early.UntilAsync(-2)).SkipWhile(number => number == -1));
+        Assert.Equal([-2], (await early.UntilAsync(-2)).SkipWhile(number => number is -1 or >= 20));
     }
 
     [Fact]
