@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
@@ -62,6 +63,8 @@ public static class OrleansRaftMigrationExtensions
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
+        services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name));
+        if (direction == MoveDirection.In) services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
         WrapStorage(services, name);
         if (name != Default) return builder;
         WrapReminders(services);

@@ -23,9 +23,9 @@ public sealed class CopyOptions
     public Func<UnclearState, IEnumerable<GrainId>?>? Choose { get; init; }
 
     /// <summary>
-    /// Whether a copy into the store can be complete although the source lists no state, or lacks some that grains have
-    /// read from the provider or that an earlier copy has kept. These usually mean that a source is not that provider's
-    /// database. Default false.
+    /// Whether a copy into the store can be complete although the source lists no state that is known to be this
+    /// storage's, has other values than the provider, or lacks states that grains have read from the provider or that an
+    /// earlier copy has kept. These usually mean that a source is not that provider's live database. Default false.
     /// </summary>
     public bool TrustsSource { get; init; }
 

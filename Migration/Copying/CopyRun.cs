@@ -16,6 +16,9 @@ internal sealed class CopyRun(
     /// <summary>Whether to pass over the states that have a row in the store.</summary>
     public bool SkipsOwn { get; init; }
 
+    /// <summary>Null if the source's rows are not compared with the provider's.</summary>
+    public SourceCheck? Check { get; init; }
+
     private bool MovesIn => stages.Direction == MoveDirection.In;
 
     public async Task<CopyReport> RunAsync(
@@ -43,6 +46,7 @@ internal sealed class CopyRun(
                 report with { Foreign = report.Foreign + page.Foreign, Empty = report.Empty + page.Empty });
             await VisitAsync(page, writes: false, token);
         }
+        if (Check is not null) await Check.ConfirmAsync(() => list(null), token);
         return tally.Report;
     }
 
@@ -99,6 +103,7 @@ internal sealed class CopyRun(
         if (SkipsOwn && await pairs.HasRowAsync(new(grain, state.Name), token)) return true;
         if (await TryAsync(listed, CopyOnceAsync, writes, token) is not { } outcome) return false;
         tally.Count(outcome, writes);
+        if (!writes && Check is not null && listed.Row is not null) await Check.CompareAsync(listed.Row, state, grain, token);
         if (outcome == PairOutcome.Different && !options.IsDryRun) Fail(listed, "it differs", counts: false);
         return true;
 

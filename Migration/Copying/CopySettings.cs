@@ -17,6 +17,7 @@ internal interface ISourceFactory
 internal sealed record CopySettings(string Path, StateSource Source, CopyOptions Options)
 {
     private const string SourceKey = "Source", ConnectionKey = "ConnectionName", Azure = "Orleans.Raft.Migration.Azure";
+    private const string GoneKey = "DiscardsGoneRows";
 
     private static readonly Kind[] s_kinds =
     [
@@ -39,7 +40,7 @@ internal sealed record CopySettings(string Path, StateSource Source, CopyOptions
         if (!CopySection.IsSet(section)) return null;
         Kind kind = Array.Find(s_kinds, one => one.Name.Equals(section[SourceKey], StringComparison.OrdinalIgnoreCase))
             ?? throw Refuse(section, SourceKey, $"must be one of {string.Join(", ", s_kinds.Select(one => one.Name))}");
-        string[] keys = [SourceKey, ConnectionKey, nameof(CopyOptions.TrustsSource), nameof(CopyOptions.Parallelism),
+        string[] keys = [SourceKey, ConnectionKey, nameof(CopyOptions.TrustsSource), GoneKey, nameof(CopyOptions.Parallelism),
             .. kind.NameKey is { } nameKey ? [nameKey] : Array.Empty<string>()];
         if (section.GetChildren().FirstOrDefault(setting => CopySection.IsSet(setting)
             && !keys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase)) is { } unknown)
@@ -60,13 +61,19 @@ internal sealed record CopySettings(string Path, StateSource Source, CopyOptions
 
     private static CopyOptions OptionsOf(IConfigurationSection section)
     {
-        (bool trusts, int parallelism) = (false, new CopyOptions().Parallelism);
-        if (section[nameof(CopyOptions.TrustsSource)] is { Length: > 0 } flag && !bool.TryParse(flag, out trusts))
-            throw Refuse(section, nameof(CopyOptions.TrustsSource), "must be true or false");
+        int parallelism = new CopyOptions().Parallelism;
         if (section[nameof(CopyOptions.Parallelism)] is { Length: > 0 } number
             && !(int.TryParse(number, out parallelism) && parallelism is >= 1 and <= CopyOptions.MostParallelism))
             throw Refuse(section, nameof(CopyOptions.Parallelism), $"must be 1 to {CopyOptions.MostParallelism}");
-        return new CopyOptions { TrustsSource = trusts, Parallelism = parallelism };
+        return new CopyOptions
+        {
+            TrustsSource = IsOn(nameof(CopyOptions.TrustsSource)),
+            Parallelism = parallelism,
+            Choose = IsOn(GoneKey) ? row => row.IsGone ? [] : null : null,
+        };
+
+        bool IsOn(string key) => section[key] is { Length: > 0 } flag
+            && (bool.TryParse(flag, out bool isOn) ? isOn : throw Refuse(section, key, "must be true or false"));
     }
 
     private static StateSource SourceOf(IConfigurationSection section, Kind kind, string connection)

@@ -29,7 +29,12 @@ public sealed class GrainStateMove
         _stages.HasBegunAsync(cancellationToken);
 
     /// <summary>Begins the move although some silos do not take part. Those must never use the provider.</summary>
-    public Task BeginAsync(CancellationToken cancellationToken = default) => _stages.BeginAsync(cancellationToken);
+    public async Task BeginAsync(CancellationToken cancellationToken = default)
+    {
+        if (_stages.Direction == MoveDirection.In)
+            await _stages.Store.PutAsync(_stages.Keys.Partial, "1"u8.ToArray(), cancellationToken: cancellationToken);
+        await _stages.BeginAsync(cancellationToken);
+    }
 
     /// <summary>
     /// Copies into the store what it lacks, and then compares. It never replaces what a grain has written. After an
@@ -48,6 +53,8 @@ public sealed class GrainStateMove
         // An earlier comparison no longer counts, even if this copy never ends.
         await _stages.NoteComparedAsync(isComplete: false, cancellationToken);
         await _stages.Rows.WriteAccountAsync(new CopyReport().ToAccount("copying", Now), cancellationToken);
+        await _stages.Store.DeleteAsync(_stages.Keys.Outsiders, cancellationToken: cancellationToken);
+        await MoveWatch.NoteOutsidersAsync(_services, _name, cancellationToken);
         CopyReport report;
         try
         {
@@ -58,16 +65,21 @@ public sealed class GrainStateMove
             await NoteAsync(Failure($"The copy has stopped. {failure.Message}"), cancellationToken);
             throw;
         }
+        if (await _stages.Rows.DescribeOutsidersAsync(cancellationToken) is { } problem)
+            report = report with { IsComplete = false, Failed = report.Failed + 1, Problems = [problem, .. report.Problems] };
         await NoteAsync(report, cancellationToken);
         return report;
     }
 
     /// <summary>Ends the move into the store. From now on, no silo asks the other provider for a state.</summary>
-    /// <exception cref="InvalidOperationException">The last copy has not been complete.</exception>
+    /// <exception cref="InvalidOperationException">The last copy has not been complete, or a silo has run without the
+    /// move since that copy began.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken = default)
     {
-        if (!await _stages.Rows.TryFinishAsync(cancellationToken))
-            throw new InvalidOperationException($"The move of '{_name}' needs a complete CopyInAsync first.");
+        await MoveWatch.NoteOutsidersAsync(_services, _name, cancellationToken);
+        if (await _stages.Rows.TryFinishAsync(cancellationToken)) return;
+        throw new InvalidOperationException(await _stages.Rows.DescribeOutsidersAsync(cancellationToken)
+            ?? $"The move of '{_name}' needs a complete CopyInAsync first.");
     }
 
     /// <summary>Lists the rows that the store keeps under the source's keys.</summary>
@@ -160,11 +172,15 @@ public sealed class GrainStateMove
         KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
         if (_stages.Direction == MoveDirection.In)
         {
-            tally.Expect(await ReadSample.ReadAsync(_stages.Store, _stages.Rows, token));
+            List<StateRecord> read = await ReadSample.ReadAsync(_stages.Store, _stages.Rows, token);
+            tally.Expect(read);
+            SourceCheck? check = !options.TrustsSource && keeper.ProviderSerializer is { } serializer
+                ? new(storage.Pairs, serializer)
+                : null;
             await keeper.ExpectEarlierRowsAsync(token);
-            await RunAsync(other, skipsOwn: false);
-            if (!options.TrustsSource && DoubtAbout(other, tally) is { } doubt)
-                tally.Fail($"{doubt} Check that it is the provider's database, and the service id. If they are right, "
+            await RunAsync(other, skipsOwn: false, check);
+            if (!options.TrustsSource && DoubtAbout(other, tally, check?.Mismatch, hasReads: read is not []) is { } doubt)
+                tally.Fail($"{doubt} Check that it is the provider's live database, and the service id. If they are right, "
                     + "set TrustsSource.");
             else await keeper.CheckEarlierRowsAsync(options, tally, token);
             return tally.Report;
@@ -179,18 +195,27 @@ public sealed class GrainStateMove
         }
         return tally.Report;
 
-        Task RunAsync(StateSource source, bool skipsOwn) =>
-            new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally) { SkipsOwn = skipsOwn }.RunAsync(
-                after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
+        Task RunAsync(StateSource source, bool skipsOwn, SourceCheck? check = null) =>
+            new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally) { SkipsOwn = skipsOwn, Check = check }
+            .RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
                 $"{_stages.Direction}/{source.Name}", token);
     }
 
+    /// <param name="mismatch">A row that differs from the provider's.</param>
+    /// <param name="hasReads">Whether grains have read states from the provider.</param>
     /// <returns>Why the source may lack states of the provider; null if nothing says so.</returns>
-    private static string? DoubtAbout(StateSource source, CopyTally tally) => tally.Unlisted.Count > 0
-        ? $"The source does not list at least {tally.Unlisted.Count} states that grains have read from the provider, "
-            + $"such as '{tally.Unlisted.First().Name}' of {tally.Unlisted.First().Grain}."
-        : tally.Report is { Equal: 0, Newer: 0, Different: 0, Failed: 0, Kept: 0, LeftBehind: 0 }
-            && source != StateSource.Empty
+    private static string? DoubtAbout(StateSource source, CopyTally tally, string? mismatch, bool hasReads)
+    {
+        if (tally.Unlisted.Count > 0)
+        {
+            return $"The source does not list at least {tally.Unlisted.Count} states that grains have read from the "
+                + $"provider, such as '{tally.Unlisted.First().Name}' of {tally.Unlisted.First().Grain}.";
+        }
+        if (mismatch is not null) return $"The source has another value than the provider for the state {mismatch}.";
+        if (hasReads || source == StateSource.Empty || tally.Report is not { Equal: 0, Newer: 0, Different: 0, Failed: 0 })
+            return null;
+        return tally.Report is { Kept: 0, LeftBehind: 0 }
             ? "The source lists no state of this grain storage."
-            : null;
+            : "The source lists no state that is known to be of this grain storage. Its rows may be another storage's.";
+    }
 }

@@ -24,6 +24,9 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
         .GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
         .Select(member => member.GetValue(other)).OfType<IGrainStorageSerializer>().FirstOrDefault();
 
+    /// <summary>Null if it is not known.</summary>
+    public IGrainStorageSerializer? ProviderSerializer => _theirs;
+
     /// <summary>Makes the kept row equal to the source's.</summary>
     /// <param name="writes">If false, only compares.</param>
     /// <exception cref="InvalidOperationException">No grain could get the row from the store.</exception>
@@ -87,7 +90,8 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
                 continue;
             }
             tally.Fail($"The state {kept.Row.Description}: an earlier copy has kept it, but this source does not have it. "
-                + "Leave it behind with Choose, or set TrustsSource to keep it.");
+                + "If it was cleared, or the earlier source was wrong, set DiscardsGoneRows, or leave it behind with Choose. "
+                + "To keep it, set TrustsSource.");
         }
     }
 

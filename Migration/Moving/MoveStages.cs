@@ -86,7 +86,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         : Store.DeleteAsync(Keys.Of("due"), cancellationToken: token);
 
     public async Task<bool> IsCopyDueAsync(CancellationToken token) =>
-        await Store.GetAsync(Keys.Of("due"), default, token) is not null && !await HaveArrivedAsync(token);
+        (await Rows.HasAsync(Keys.Of("due"), token) || await Rows.HasAsync(Keys.Outsiders, token))
+        && !await HaveArrivedAsync(token);
 
     /// <summary>Runs the steps after a write. Their failure must not say that nothing was changed.</summary>
     public static async Task<T> AfterWriteAsync<T>(Func<Task<T>> steps)

@@ -15,18 +15,25 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
 
     private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
 
+    private bool MovesStates => services.GetKeyedService<IGrainStorage>(name) is MovingGrainStorage;
+
+    private bool MovesReminders => name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+        && services.GetService<IReminderTable>() is MovingReminderTable;
+
     public override void Check()
     {
-        if (services.GetKeyedService<IGrainStorage>(name) is MovingGrainStorage
-            || (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
-                && services.GetService<IReminderTable>() is MovingReminderTable)) return;
+        if (MovesStates || MovesReminders) return;
         throw new InvalidOperationException($"There is no other grain storage '{name}' to move from or to. Add it before "
             + "you call MoveIntoOrleansRaft or MoveOutOfOrleansRaft.");
     }
 
     public override async Task RunAsync(CancellationToken token)
     {
-        if (!await _stages.HasBegunAsync(token)) await BeginAsync(token);
+        bool hasBegun = await _stages.HasBegunAsync(token);
+        if (MovesStates) await NotePartAsync(_stages.Keys.MovesStates, token);
+        if (MovesReminders) await NotePartAsync(_stages.Keys.MovesReminders, token);
+        if (hasBegun) await TakeRemindersAsync(token);
+        else await BeginAsync(token);
         LogBegun(logger, name);
         HasEnded = true;
     }
@@ -46,8 +53,22 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
             throw new JobWaitsException($"The move of the grain storage '{name}' has not begun. These silos do not take "
                 + $"part: {string.Join(", ", missing.Order())}.");
         }
+        await TakeRemindersAsync(token);
         await _stages.BeginAsync(token);
     }
+
+    /// <summary>Once the move has begun, this row refuses a silo that has only the other provider.</summary>
+    private async Task NotePartAsync(byte[] key, CancellationToken token)
+    {
+        if (_stages.Direction == MoveDirection.In && !await _stages.Rows.HasAsync(key, token))
+            await _stages.Store.PutAsync(key, "1"u8.ToArray(), cancellationToken: token);
+    }
+
+    /// <summary>From now on, this move's stage tells where the reminders are.</summary>
+    private Task TakeRemindersAsync(CancellationToken token) => _stages.Direction == MoveDirection.In && MovesReminders
+        ? new MoveRows(_stages.Store, services.GetRequiredService<RecordStore>(),
+            _stages.Keys with { Provider = MoveKeys.Reminders }).ForgetElsewhereAsync(token)
+        : Task.CompletedTask;
 
     private byte[] KeyOf(SiloAddress silo) =>
         _stages.Keys.Of($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");

@@ -119,6 +119,18 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
         }
     }
 
+    /// <summary>Compares a source's row with the state that the other provider reads.</summary>
+    /// <returns>The other provider's ETag if it has the state with other content, or else null.</returns>
+    public async Task<string?> FindDifferenceAsync<T>(
+        StateRecord state, BinaryData row, IGrainStorageSerializer serializer, CancellationToken token)
+    {
+        GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
+        var proof = new StateProof<T>(state, theirs, () => ReadOtherAsync<T>(state, token), states.Options);
+        return theirs.RecordExists && await proof.FindDifferenceAsync(serializer.Deserialize<T>(row)) is not null
+            ? theirs.ETag ?? ""
+            : null;
+    }
+
     private static async Task<bool> ReadsBackAsync<T>(
         StateProof<T> proof, ReadOnlyMemory<byte> stored, CancellationToken token)
     {

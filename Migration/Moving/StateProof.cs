@@ -15,9 +15,12 @@ internal sealed class StateProof<T>(
     private HashSet<MemberInfo>? _unstored;
 
     /// <returns>The name of a member that differs; null if none does.</returns>
-    public async Task<string?> FindLossAsync(ReadOnlyMemory<byte> stored, CancellationToken token)
+    public async Task<string?> FindLossAsync(ReadOnlyMemory<byte> stored, CancellationToken token) =>
+        await FindDifferenceAsync(await state.DeserializeAsync<T>(stored, options, token));
+
+    /// <inheritdoc cref="FindLossAsync"/>
+    public async Task<string?> FindDifferenceAsync(T? copy)
     {
-        T? copy = await state.DeserializeAsync<T>(stored, options, token);
         if (Compare(copy, []) is null) return null;
         _unstored ??= FindUnstored(await readAgain());
         return StateComparison.NameOf(Compare(copy, _unstored));

@@ -22,7 +22,8 @@ internal sealed record CopySection(string SectionPath)
             .Select(service => ((CopySection)service.ImplementationInstance!).SectionPath)];
         return all.GetChildren()
             .Where(section => IsSet(section) && !read.Contains(section.Path, StringComparer.OrdinalIgnoreCase))
-            .Select(section => $"{section.Path} is set, but no grain storage '{section.Key}' moves in. Add the package "
-                + $"Orleans.Raft.Migration and call MoveIntoOrleansRaft(\"{section.Key}\"), or remove the setting.");
+            .Select(section => $"{section.Path} is set, but no grain storage '{section.Key}' moves in. If its move has "
+                + "finished, remove the setting. To begin one, add the package Orleans.Raft.Migration and call "
+                + $"MoveIntoOrleansRaft(\"{section.Key}\").");
     }
 }

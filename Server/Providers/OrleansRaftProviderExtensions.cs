@@ -38,6 +38,8 @@ public static class OrleansRaftProviderExtensions
         builder.Services.AddGrainStorage(name, (services, _) =>
             ActivatorUtilities.CreateInstance<RaftGrainStorage>(
                 services, services.GetRequiredKeyedService<StateStore>(name)));
+        builder.Services.AddSingleton(new OwnProvider(builder.Services.Last(
+            service => service.ServiceType == typeof(IGrainStorage) && service.IsKeyedService)));
         return builder;
     }
 
@@ -47,6 +49,7 @@ public static class OrleansRaftProviderExtensions
         ProviderServices.RequireStore(builder).AddSingleton<IReminderTable>(services =>
             new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
                 services.GetRequiredService<ProviderRuntime>()));
+        builder.Services.AddSingleton(new OwnProvider(builder.Services[^1]));
         return builder.AddReminders();
     }
 

@@ -15,8 +15,10 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
     public const string Own = "orleans-raft";
     public const string Other = "other";
 
+    /// <summary>The grain class whose properties describe the silo.</summary>
+    public const string Carrier = "Orleans.Raft.Grains.KvGrain";
+
     private const string Property = "orleans-raft-directory";
-    private const string Carrier = "Orleans.Raft.Grains.KvGrain";
 
     /// <summary>Null for a silo that has no store, or is older than 0.4.0.</summary>
     public static string? DirectoryOf(GrainManifest manifest) => PropertyOf(manifest, Property);
@@ -37,7 +39,7 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
             : Other;
     }
 
-    private static string? PropertyOf(GrainManifest manifest, string name) => manifest.Grains.Keys
+    public static string? PropertyOf(GrainManifest manifest, string name) => manifest.Grains.Keys
         .Where(type => GrainTypeCheck.ClassOf(manifest, type) == Carrier)
         .Select(type => manifest.Grains[type].Properties.GetValueOrDefault(name)).FirstOrDefault();
 }

@@ -20,6 +20,8 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
     private StoreFormation? Formation =>
         nodes.Options.FindsNodes ? services.GetRequiredService<StoreFormation>() : null;
 
+    private OtherProviderGuard Guard => services.GetRequiredService<OtherProviderGuard>();
+
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (!nodes.Options.OutlivesGrains)
@@ -67,6 +69,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         {
             await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
             await restore.EnsureAsync(cancellationToken);
+            if (Guard.IsNeeded) await Guard.CheckStartAsync(cancellationToken);
             return;
         }
         // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
@@ -79,6 +82,12 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);
         await nodes.Serving;
         await restore.EnsureAsync(cancellationToken);
+        // Side by side, an outage of the store delays the start only once.
+        await Task.WhenAll(CheckProvidersAsync(cancellationToken), Guard.CheckStartAsync(cancellationToken));
+    }
+
+    private async Task CheckProvidersAsync(CancellationToken cancellationToken)
+    {
         foreach (IStartCheck check in services.GetServices<IStartCheck>()) await check.RunAsync(cancellationToken);
     }
 

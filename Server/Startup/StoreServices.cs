@@ -26,6 +26,8 @@ internal static class StoreServices
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
         services.AddSingleton<LateFormation>().AddSingleton<Job>(provider => provider.GetRequiredService<LateFormation>());
+        services.AddSingleton(provider => new OtherProviders(services, provider)).AddSingleton<OtherProviderGuard>()
+            .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
         services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))

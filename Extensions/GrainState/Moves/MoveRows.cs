@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
@@ -41,6 +42,10 @@ internal sealed record MoveAccount(string Phase, DateTimeOffset At, (string Name
 /// <summary>The rows of one move that silos and tools share.</summary>
 internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKeys keys)
 {
+    public const string NoMove = "no-move", Skipped = "skipped";
+
+    private static readonly byte[] Present = "1"u8.ToArray();
+
     public MoveKeys Keys => keys;
 
     public KeptRows Kept { get; } = new(store, records, keys);
@@ -73,15 +78,68 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
         : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
         : throw RowFormat.Unreadable(keys.Stage);
 
-    /// <returns><c>waiting</c>, <c>moving</c>, <c>finished</c> or <c>moving-out</c>.</returns>
+    /// <returns><c>no-move</c>, <c>skipped</c>, <c>waiting</c>, <c>moving</c>, <c>finished</c> or <c>moving-out</c>.
+    /// </returns>
     public async Task<string> DescribeStageAsync(CancellationToken token) =>
         await store.GetAsync(keys.Mirrors, default, token) is not null ? "moving-out"
         : await ReadStageAsync(token) switch
         {
             MoveStage.Finished => "finished",
             MoveStage.Moving => "moving",
+            null when await HasAsync(keys.Skipped, token) => Skipped,
+            MoveStage.Prepared when await HasAsync(keys.Elsewhere, token) && !await HasAsync(keys.MovesStates, token) => NoMove,
             _ => "waiting",
         };
+
+    public async Task<bool> HasAsync(byte[] key, CancellationToken token) =>
+        await store.GetAsync(key, default, token) is not null;
+
+    /// <summary>Notes that another provider has the data, unless the storage has a stage or was skipped.</summary>
+    public Task NoteElsewhereAsync(CancellationToken token) => new WritePlan()
+        .RequireAbsent(keys.Stage, Reason.Move).RequireAbsent(keys.Skipped, Reason.Move)
+        .Put(keys.Stage, new[] { (byte)MoveStage.Prepared }, Reason.Move).Put(keys.Elsewhere, Present, Reason.Move)
+        .CommitAsync(store, token);
+
+    /// <summary>Undoes <see cref="NoteElsewhereAsync"/>.</summary>
+    public async Task ForgetElsewhereAsync(CancellationToken token)
+    {
+        if (await HasAsync(keys.Elsewhere, token)) await Unprepare().CommitAsync(store, token);
+    }
+
+    /// <summary>Lets the storage begin empty in the store.</summary>
+    /// <returns>False if its move has begun.</returns>
+    public async Task<bool> TrySkipAsync(CancellationToken token) =>
+        await Unprepare().Put(keys.Skipped, Present, Reason.Move).CommitAsync(store, token) is null
+        || await DescribeStageAsync(token) == Skipped;
+
+    /// <summary>Keeps the move from finishing until a copy has run without such silos.</summary>
+    /// <param name="silos">The names of silos that do not take part.</param>
+    public async Task NoteOutsidersAsync(string silos, CancellationToken token)
+    {
+        byte[] names = Encoding.UTF8.GetBytes(silos);
+        if (await store.GetAsync(keys.Outsiders, default, token) is { } noted && noted.Span.SequenceEqual(names)) return;
+        await new WritePlan().RequireValue(keys.Stage, new[] { (byte)MoveStage.Moving }, Reason.Move)
+            .Put(keys.Outsiders, names, Reason.Move).CommitAsync(store, token);
+    }
+
+    /// <returns>Null if all silos have taken part since the last copy began.</returns>
+    public async Task<string?> DescribeOutsidersAsync(CancellationToken token) =>
+        await store.GetAsync(keys.Outsiders, default, token) is { } names
+            ? $"These silos have run without the move, or are older than 0.4.0: {Encoding.UTF8.GetString(names.Span)}. "
+                + "They may have written to the old provider. Deploy the move there or stop them, and then copy again."
+            : null;
+
+    /// <summary>Says why <see cref="TryFinishAsync"/> has refused.</summary>
+    /// <returns>Null if the last copy's report has the reason.</returns>
+    public async Task<string?> ExplainRefusalAsync(CancellationToken token) => await DescribeStageAsync(token) switch
+    {
+        NoMove or Skipped => "This storage has no move. Add MoveIntoOrleansRaft for it on all silos.",
+        "waiting" => "The move has not begun, because not all silos take part yet. The log names them.",
+        _ => await DescribeOutsidersAsync(token) ?? (await ReadAccountAsync(token) is null
+            ? "The move needs a complete copy, and none has begun. Name a source in the settings "
+                + $"OrleansRaft:Copy:{ProviderKeys.TextOf(keys.Provider)}, or call CopyInAsync."
+            : null),
+    };
 
     /// <returns>False if the last copy has not found everything in the store.</returns>
     public async Task<bool> TryFinishAsync(CancellationToken token)
@@ -89,18 +147,25 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
         // Version 0.3.0 has written no account, and its comparison missed rows.
         if (await ReadAccountAsync(token) is not { Phase: "complete" }) return await ReadStageAsync(token) == MoveStage.Finished;
         byte[] moving = [(byte)MoveStage.Moving], finished = [(byte)MoveStage.Finished];
-        if (await new WritePlan().RequireValue(ComparedKey, "1"u8.ToArray(), Reason.Move)
+        if (await new WritePlan().RequireValue(ComparedKey, Present, Reason.Move).RequireAbsent(keys.Outsiders, Reason.Move)
             .RequireValue(keys.Stage, moving, Reason.Move).Put(keys.Stage, finished, Reason.Move)
             .CommitAsync(store, token) is not null && await ReadStageAsync(token) != MoveStage.Finished) return false;
         await store.DeleteRangeAsync(KeyRange.Prefix(SamplePrefix), default, token);
         return true;
     }
 
-    public async Task<MoveAccount?> ReadAccountAsync(CancellationToken token) =>
-        (await records.ReadAsync(keys.Of("account"), token))?.Value is { } row
-            ? MoveAccount.Decode(keys.Of("account"), row)
-            : null;
+    public async Task<MoveAccount?> ReadAccountAsync(CancellationToken token)
+    {
+        if ((await records.ReadAsync(keys.Of("account"), token))?.Value is not { } row) return null;
+        var account = MoveAccount.Decode(keys.Of("account"), row);
+        return account.Phase == "complete" && await DescribeOutsidersAsync(token) is { } problem
+            ? account with { Phase = "incomplete", Problems = [problem] }
+            : account;
+    }
 
     public Task WriteAccountAsync(MoveAccount account, CancellationToken token) =>
         records.OverwriteAsync(keys.Of("account"), account.Encode(), timeToLive: null, token);
+
+    private WritePlan Unprepare() => new WritePlan().RequireValue(keys.Stage, new[] { (byte)MoveStage.Prepared }, Reason.Move)
+        .Delete(keys.Stage, Reason.Move).Delete(keys.Elsewhere, Reason.Move);
 }

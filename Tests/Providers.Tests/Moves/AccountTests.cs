@@ -34,6 +34,40 @@ public sealed class AccountTests
     }
 
     [RedisFact]
+    public async Task A_source_that_has_only_the_rows_of_another_storage_needs_an_explicit_word()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync(), wrong = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => wrong.AddTo(silo, "Default"));
+        await cluster.Grains.GetGrain<ITwinNote<int>>("generic").Write("of another storage");
+        await cluster.DeployAsync(silo => other.AddTo(silo, "Default"));
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("old");
+        await cluster.DeployAsync(silo => Move(silo, other));
+
+        await AssertRefusedAsync(cluster, wrong.Source, "may be another storage's");
+        Assert.True(await cluster.Move.CopyInAsync(wrong.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 1 });
+    }
+
+    [RedisFact]
+    public async Task An_older_copy_of_the_database_is_refused_as_a_source_but_a_row_that_has_just_changed_is_not()
+    {
+        await using OtherStorage live = await OtherStorage.StartRedisAsync(), older = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => older.AddTo(silo, "Default"));
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("older");
+        await cluster.DeployAsync(silo => live.AddTo(silo, "Default"));
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("live");
+        await cluster.DeployAsync(silo => Move(silo, live));
+
+        await AssertRefusedAsync(cluster, older.Source, "another value than the provider");
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("newer");
+        await AssertRefusedAsync(cluster, older.Source, "another value than the provider");
+        // The listings for the copy and for the comparison still have the earlier value.
+        var changing = new ListedInTurn(older.Source, older.Source, live.Source);
+        Assert.True(await cluster.Move.CopyInAsync(changing) is { IsComplete: true, Newer: 1 });
+    }
+
+    [RedisFact]
     public async Task A_replica_of_Redis_is_refused_as_a_source()
     {
         (LocalServer server, string address) =
@@ -160,7 +194,7 @@ public sealed class AccountTests
         await cluster.DeployAsync(before + move);
         await AssertRefusedAsync(cluster, other.Source, "(MarkedJson), which the store's StateJson may not read");
         await cluster.DeployAsync(before + move + named);
-        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Kept: 1 });
+        Assert.True(await cluster.Move.CopyInAsync(other.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 1 });
         await cluster.Move.FinishAsync();
         await cluster.DeployAsync(named);
         Assert.Equal("old", await cluster.Grains.GetGrain<IMadeNote>(1).Read());
@@ -194,7 +228,7 @@ public sealed class AccountTests
         Assert.Contains("stage=moving copy=none", await cluster.RunAsync("moves"));
         Assert.Contains("needs a complete copy", await cluster.RunAsync("moves finish Default"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
-        Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Kept: 3 });
+        Assert.True(await cluster.Move.CopyInAsync(other.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 3 });
         await cluster.Move.FinishAsync();
         await cluster.DeployAsync(_ => { });
         Assert.Equal(["north", "south", null], (IEnumerable<string?>)await Task.WhenAll(Notes().Select(note => note.Read())));
@@ -219,6 +253,15 @@ public sealed class AccountTests
         }
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
         Assert.Matches("copy=incomplete.*\n  problem=", await cluster.RunAsync("moves"));
+    }
+
+    private sealed class ListedInTurn(params StateSource[] sources) : StateSource
+    {
+        private int _listings;
+
+        internal override IAsyncEnumerable<StatePage> ListAsync(
+            string serviceId, KnownState[] known, string? after, CancellationToken token) =>
+            sources[_listings++].ListAsync(serviceId, known, after, token);
     }
 
     /// <summary>Its first byte is one with which Orleans' binary format can begin too, and so can Protocol Buffers.</summary>

@@ -22,6 +22,7 @@ public sealed class BackgroundCopyTests
     [InlineData($"Source=Redis ConnectionString={Secret}", "ConnectionString is not a setting")]
     [InlineData("Source=Redis TableName=states", "TableName is not a setting")]
     [InlineData($"Source=Redis TrustsSource={Secret}", "TrustsSource must be true or false")]
+    [InlineData($"Source=Redis DiscardsGoneRows={Secret}", "DiscardsGoneRows must be true or false")]
     [InlineData("Source=Redis Parallelism=0", "Parallelism must be 1 to 10000")]
     [InlineData("Source=SqlServer ConnectionName=old", "Source is SqlServer, which needs the package Microsoft.Data.SqlClient.")]
     [InlineData("Source=postgresql ConnectionName=old", "ConnectionName names a connection string that is not valid")]
@@ -39,7 +40,7 @@ public sealed class BackgroundCopyTests
     }
 
     [Theory]
-    [InlineData("Copy:Defualt:Source=Redis", "no grain storage 'Defualt' moves in. Add the package Orleans.Raft.Migration")]
+    [InlineData("Copy:Defualt:Source=Redis", "no grain storage 'Defualt' moves in. If its move has finished, remove the")]
     [InlineData("Copy=Redis", "OrleansRaft:Copy takes no value")]
     [InlineData("Copy:Other:Source=", null)]
     public void A_source_for_a_storage_that_does_not_move_in_is_refused(string setting, string? problem)

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Grains.Interfaces;
@@ -62,7 +63,7 @@ public sealed class KeptRowTests : IAsyncLifetime
         await _cluster.DeployAsync(silo => Before(silo.UseTransactions()));
         Assert.Equal("old", await Transactional.Append("old"));
         await _cluster.DeployAsync(Move);
-        Assert.True(await _cluster.Move.CopyInAsync(_other.Source) is { IsComplete: true, Kept: 1 });
+        Assert.True(await _cluster.Move.CopyInAsync(_other.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 1 });
         await _cluster.Move.FinishAsync();
 
         await _cluster.DeployAsync(silo => silo.UseTransactions());
@@ -85,9 +86,11 @@ public sealed class KeptRowTests : IAsyncLifetime
             Assert.Contains("an earlier copy has kept it", report.Problems[0]);
         }
         Assert.True((await _cluster.Move.CopyInAsync(_other.Source, new() { TrustsSource = true })).IsComplete);
-        Assert.Equal(3, await _cluster.Move.ListKeptAsync().CountAsync());
-        Assert.True(
-            (await _cluster.Move.CopyInAsync(_other.Source, new() { Choose = row => row.IsGone ? [] : null })).IsComplete);
+        Assert.Equal(3, await _cluster.Move.ListKeptAsync().CountAsync(row => !row.IsSpare));
+        IConfiguration settings = new ConfigurationBuilder().AddCommandLine([$"ConnectionStrings:old={_other.Connection}",
+            .. "Source=PostgreSql ConnectionName=old DiscardsGoneRows=true".Split(' ')
+                .Select(one => $"OrleansRaft:Copy:Default:{one}")]).Build();
+        Assert.True((await _cluster.Move.CopyInAsync(_other.Source, CopySettings.Read(settings, "Default")!.Options)).IsComplete);
         await FinishAndFindOnlyTheThirdAsync();
     }
 
@@ -128,6 +131,8 @@ public sealed class KeptRowTests : IAsyncLifetime
     {
         await _cluster.DeployAsync(Before);
         for (int key = 0; key < 3; key++) await Generic(key).Write("old");
+        // This state shows that the source is the provider's.
+        await _cluster.Grains.GetGrain<IIntegerNote>(1).Write("known");
         await _cluster.DeployAsync(Move);
         Assert.True(await _cluster.Move.CopyInAsync(_other!.Source) is { IsComplete: true, Kept: 3 });
         IGrainStorage provider = ((MovingGrainStorage)_cluster.Silo.GetRequiredKeyedService<IGrainStorage>("Default")).Other;

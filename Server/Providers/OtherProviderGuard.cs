@@ -1,0 +1,100 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Providers;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Keeps a silo from using another provider whose data has begun to move into the store. Also notes in the store which
+/// providers have their data elsewhere, so that the store's providers do not take their place without a move.
+/// </summary>
+internal sealed partial class OtherProviderGuard(
+    IServiceProvider services, OtherProviders others, ILogger<OtherProviderGuard> logger)
+    : Job("other-providers", TimeSpan.FromSeconds(1))
+{
+    private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+
+    public override bool IsNeeded => others.Storages is not [] || others.HasReminders;
+
+    private IKeyValueStore Store => services.GetStore();
+
+    private string Service => services.GetCluster().ServiceId;
+
+    /// <summary>Runs once the store serves, before the application starts.</summary>
+    public async Task CheckStartAsync(CancellationToken token)
+    {
+        try
+        {
+            if ((await FindBegunMoveAsync(token) ?? await FindMissingRemindersAsync(token)) is { } refusal)
+                throw new OrleansConfigurationException(refusal);
+        }
+        catch (KeyValueException failure)
+        {
+            LogNotChecked(logger, failure.Message);
+        }
+    }
+
+    public override async Task RunAsync(CancellationToken token)
+    {
+        if (services.GetRequiredService<LateFormation>().IsAwaited) throw new JobWaitsException("The store has not formed yet.");
+        // Not every start waits for the store. No move can begin later, because this silo does not take part.
+        if (await FindBegunMoveAsync(token) is { } refusal)
+        {
+            LogStops(logger, refusal);
+            services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+            return;
+        }
+        foreach (string name in others.Storages)
+        {
+            MoveRows move = RowsOf(name);
+            if (await move.ReadStageAsync(token) is null && !await new StateBrowser(Store)
+                .ListAsync(new StateFilter(move.Keys.Service, move.Keys.Provider), keysOnly: true, token: token).AnyAsync(token))
+                await move.NoteElsewhereAsync(token);
+        }
+        if (others.HasReminders
+            && !await Store.ScanAsync(new GrainKeys("reminders", Service).All, new(Limit: 1), token).AnyAsync(token))
+            await RowsOf(MoveKeys.Reminders).NoteElsewhereAsync(token);
+        HasEnded = true;
+    }
+
+    private MoveRows RowsOf(string name) => new(Store, services.GetService<RecordStore>() ?? new RecordStore(Store),
+        new MoveKeys(ProviderKeys.Part(Service), ProviderKeys.Part(name)));
+
+    private async Task<string?> FindBegunMoveAsync(CancellationToken token)
+    {
+        foreach (string name in others.Storages)
+        {
+            if (await RefuseAsync(name, RowsOf(name).Keys.MovesStates, $"states of the grain storage '{name}'", token)
+                is { } refusal) return refusal;
+        }
+        return others.HasReminders ? await RefuseAsync(Default, RowsOf(Default).Keys.MovesReminders, "reminders", token) : null;
+    }
+
+    private async Task<string?> RefuseAsync(string name, byte[] part, string what, CancellationToken token)
+    {
+        MoveRows move = RowsOf(name);
+        if (await move.ReadStageAsync(token) is null or MoveStage.Prepared || !await move.HasAsync(part, token)
+            || await move.HasAsync(move.Keys.Mirrors, token) || await move.HasAsync(move.Keys.Partial, token)) return null;
+        // The silo is active already, so a grain may have written to the provider.
+        await move.NoteOutsidersAsync(services.GetRequiredService<ILocalSiloDetails>().Name, token);
+        return $"The {what} are written to the store since their move began, but this silo has only the old provider. It "
+            + $"would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{name}\") after that provider. To go "
+            + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{name}\") instead, and copy out.";
+    }
+
+    private async Task<string?> FindMissingRemindersAsync(CancellationToken token) =>
+        others.HasOwnReminders && await RowsOf(MoveKeys.Reminders).ReadStageAsync(token) == MoveStage.Prepared
+            ? "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
+                + "with that provider, and add MoveIntoOrleansRaft() after it. To begin without those reminders, run "
+                + $"'kv moves skip {MoveKeys.Reminders}' while a silo with that provider runs."
+            : null;
+
+    [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]
+    private static partial void LogStops(ILogger logger, string reason);
+
+    [LoggerMessage(564, LogLevel.Information, "This silo starts without checking its providers against the moves. {Reason}")]
+    private static partial void LogNotChecked(ILogger logger, string reason);
+}

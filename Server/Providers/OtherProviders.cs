@@ -1,0 +1,59 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The registration of a grain storage or a reminder table in the store.</summary>
+internal sealed record OwnProvider(ServiceDescriptor Registration);
+
+/// <summary>Finds this silo's providers that keep their data outside the store, and have no move. Orleans' memory
+/// providers do not count, because they have no data to lose.</summary>
+internal sealed class OtherProviders(IServiceCollection registered, IServiceProvider services)
+{
+    private bool? _hasReminders;
+
+    public string[] Storages => field ??= [.. registered
+        .Where(service => service.ServiceType == typeof(IGrainStorage) && service.ServiceKey is string)
+        .GroupBy(service => (string)service.ServiceKey!)
+        .Where(named => named.Key != OrleansRaftOptions.SlotStorage && !IsOwn(named.Last()) && IsOtherStorage(named.Key))
+        .Select(named => named.Key)];
+
+    public bool HasReminders => _hasReminders ??= ReminderTable is { } table && !IsOwn(table)
+        && ClassOf(services.GetService<IReminderTable>) is { Name: not "InMemoryReminderTable" } type
+        && (IsOfOrleans(type) || (!IsOurs(type) && !registered.Any(one => one.ServiceType == table.ServiceType && IsOwn(one))));
+
+    /// <summary>Whether the reminders are in the store, without a move.</summary>
+    public bool HasOwnReminders => ReminderTable is { } table && IsOwn(table);
+
+    private ServiceDescriptor? ReminderTable =>
+        registered.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService);
+
+    private static bool IsOurs(Type type) => type.Namespace is "Orleans.Raft.Server" or "Orleans.Raft.Migration";
+
+    private static bool IsOfOrleans(Type type) => type.Assembly.GetName().Name is { } name
+        && name.StartsWith("Orleans.", StringComparison.Ordinal) && !name.StartsWith("Orleans.Raft", StringComparison.Ordinal);
+
+    private static Type? ClassOf(Func<object?> resolve)
+    {
+        try
+        {
+            return resolve()?.GetType();
+        }
+#pragma warning disable CA1031 // A provider that cannot be made serves nothing, and its first user gets the exception.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
+    }
+
+    private bool IsOwn(ServiceDescriptor provider) => registered.Any(service =>
+        service is { IsKeyedService: false, ImplementationInstance: OwnProvider own } && own.Registration == provider);
+
+    /// <remarks>If the store has a storage of that name too, a class of the application may be a wrapper around it.</remarks>
+    private bool IsOtherStorage(string name) => ClassOf(() => services.GetKeyedService<IGrainStorage>(name)) is { } type
+        && !IsOurs(type) && !type.Name.StartsWith("MemoryGrainStorage", StringComparison.Ordinal)
+        && (IsOfOrleans(type) || !registered.Has<GrainStorageName>(ProviderKeys.Part(name)));
+}
