@@ -74,6 +74,7 @@ internal sealed class CopyRun(
         {
             case null when MovesIn && listed.Row is not null:
                 await KeepAsync(listed, isSpare: false, writes, token);
+                if (!writes && Check is not null) await Check.TryMatchAsync(listed, token);
                 break;
             case null when isKeptToo:
                 tally.Count(report => report with { Kept = report.Kept + 1 });

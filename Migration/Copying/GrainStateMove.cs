@@ -179,7 +179,7 @@ public sealed class GrainStateMove
                 : null;
             await keeper.ExpectEarlierRowsAsync(token);
             await RunAsync(other, skipsOwn: false, check);
-            if (!options.TrustsSource && DoubtAbout(other, tally, check?.Mismatch, hasReads: read is not []) is { } doubt)
+            if (!options.TrustsSource && DoubtAbout(other, tally, check, hasReads: read is not []) is { } doubt)
                 tally.Fail($"{doubt} Check that it is the provider's live database, and the service id. If they are right, "
                     + "set TrustsSource.");
             else await keeper.CheckEarlierRowsAsync(options, tally, token);
@@ -201,19 +201,18 @@ public sealed class GrainStateMove
                 $"{_stages.Direction}/{source.Name}", token);
     }
 
-    /// <param name="mismatch">A row that differs from the provider's.</param>
     /// <param name="hasReads">Whether grains have read states from the provider.</param>
     /// <returns>Why the source may lack states of the provider; null if nothing says so.</returns>
-    private static string? DoubtAbout(StateSource source, CopyTally tally, string? mismatch, bool hasReads)
+    private static string? DoubtAbout(StateSource source, CopyTally tally, SourceCheck? check, bool hasReads)
     {
         if (tally.Unlisted.Count > 0)
         {
             return $"The source does not list at least {tally.Unlisted.Count} states that grains have read from the "
                 + $"provider, such as '{tally.Unlisted.First().Name}' of {tally.Unlisted.First().Grain}.";
         }
-        if (mismatch is not null) return $"The source has another value than the provider for the state {mismatch}.";
-        if (hasReads || source == StateSource.Empty || tally.Report is not { Equal: 0, Newer: 0, Different: 0, Failed: 0 })
-            return null;
+        if (check?.Mismatch is { } mismatch) return $"The source has another value than the provider for the state {mismatch}.";
+        if (hasReads || check is { HasMatch: true } || source == StateSource.Empty
+            || tally.Report is not { Equal: 0, Newer: 0, Different: 0, Failed: 0 }) return null;
         return tally.Report is { Kept: 0, LeftBehind: 0 }
             ? "The source lists no state of this grain storage."
             : "The source lists no state that is known to be of this grain storage. Its rows may be another storage's.";

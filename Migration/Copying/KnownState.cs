@@ -50,15 +50,15 @@ internal abstract class KnownState
     public abstract Task<PairOutcome> CopyAsync(
         StatePairs pairs, GrainId grain, MoveDirection direction, bool writes, CancellationToken token);
 
-    /// <inheritdoc cref="StatePairs.FindDifferenceAsync"/>
-    public abstract Task<string?> FindDifferenceAsync(
+    /// <inheritdoc cref="StatePairs.CompareRowAsync"/>
+    public abstract Task<(bool IsEqual, string ETag)?> CompareRowAsync(
         StatePairs pairs, GrainId grain, BinaryData row, IGrainStorageSerializer serializer, CancellationToken token);
 
     private sealed class Typed<T> : KnownState
     {
-        public override Task<string?> FindDifferenceAsync(
+        public override Task<(bool IsEqual, string ETag)?> CompareRowAsync(
             StatePairs pairs, GrainId grain, BinaryData row, IGrainStorageSerializer serializer, CancellationToken token) =>
-            pairs.FindDifferenceAsync<T>(new StateRecord(grain, Name), row, serializer, token);
+            pairs.CompareRowAsync<T>(new StateRecord(grain, Name), row, serializer, token);
 
         public override async Task<PairOutcome> CopyAsync(
             StatePairs pairs, GrainId grain, MoveDirection direction, bool writes, CancellationToken token) =>

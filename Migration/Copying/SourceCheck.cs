@@ -21,10 +21,21 @@ internal sealed class SourceCheck(StatePairs pairs, IGrainStorageSerializer seri
     /// <summary>The description of a row that differs; null if none was found.</summary>
     public string? Mismatch { get; private set; }
 
+    /// <summary>Whether the provider has read the same as the source for a row that does not show its grain.</summary>
+    public bool HasMatch { get; private set; }
+
+    /// <summary>Asks the provider for an unclear row's likely grain. A difference says nothing, because that is a guess.
+    /// </summary>
+    public async Task TryMatchAsync(ListedState listed, CancellationToken token)
+    {
+        if (!HasMatch && listed is { Row: { } row, Candidates: [var likely, ..] }
+            && await CompareRowAsync(row, likely.State, likely.Grain, token) is { IsEqual: true }) HasMatch = true;
+    }
+
     public async Task CompareAsync(SourceRow row, KnownState state, GrainId grain, CancellationToken token)
     {
         if (_suspects.Count < MostSuspects && SourceKeys.Of(row.Key.Scheme, new StateRecord(grain, state.Name)).Contains(row.Key)
-            && await FindDifferenceAsync(row, state, grain, token) is { } etag)
+            && await CompareRowAsync(row, state, grain, token) is (false, var etag))
             _suspects[row.Key] = (state, grain, etag);
     }
 
@@ -35,19 +46,20 @@ internal sealed class SourceCheck(StatePairs pairs, IGrainStorageSerializer seri
         await foreach (ListedState listed in listing().SelectMany(page => page.States).WithCancellation(token))
         {
             if (listed.Row is not { } row || !_suspects.TryGetValue(row.Key, out var suspect)
-                || await FindDifferenceAsync(row, suspect.State, suspect.Grain, token) != suspect.ETag) continue;
+                || await CompareRowAsync(row, suspect.State, suspect.Grain, token) != (false, suspect.ETag)) continue;
             Mismatch = listed.Description;
             return;
         }
     }
 
-    /// <returns>The provider's ETag if the two differ, or else null.</returns>
-    private async Task<string?> FindDifferenceAsync(SourceRow row, KnownState state, GrainId grain, CancellationToken token)
+    /// <returns>Null if one side does not have the state.</returns>
+    private async Task<(bool IsEqual, string ETag)?> CompareRowAsync(
+        SourceRow row, KnownState state, GrainId grain, CancellationToken token)
     {
         try
         {
             return await row.ReadAsync(token) is [_, ..] payload
-                ? await state.FindDifferenceAsync(pairs, grain, new BinaryData(payload), serializer, token)
+                ? await state.CompareRowAsync(pairs, grain, new BinaryData(payload), serializer, token)
                 : null;
         }
         catch (Exception) when (!token.IsCancellationRequested)

@@ -120,14 +120,14 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
     }
 
     /// <summary>Compares a source's row with the state that the other provider reads.</summary>
-    /// <returns>The other provider's ETag if it has the state with other content, or else null.</returns>
-    public async Task<string?> FindDifferenceAsync<T>(
+    /// <returns>Null if the other provider does not have the state.</returns>
+    public async Task<(bool IsEqual, string ETag)?> CompareRowAsync<T>(
         StateRecord state, BinaryData row, IGrainStorageSerializer serializer, CancellationToken token)
     {
         GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
         var proof = new StateProof<T>(state, theirs, () => ReadOtherAsync<T>(state, token), states.Options);
-        return theirs.RecordExists && await proof.FindDifferenceAsync(serializer.Deserialize<T>(row)) is not null
-            ? theirs.ETag ?? ""
+        return theirs.RecordExists
+            ? (await proof.FindDifferenceAsync(serializer.Deserialize<T>(row)) is null, theirs.ETag ?? "")
             : null;
     }
 

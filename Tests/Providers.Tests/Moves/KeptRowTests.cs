@@ -63,7 +63,7 @@ public sealed class KeptRowTests : IAsyncLifetime
         await _cluster.DeployAsync(silo => Before(silo.UseTransactions()));
         Assert.Equal("old", await Transactional.Append("old"));
         await _cluster.DeployAsync(Move);
-        Assert.True(await _cluster.Move.CopyInAsync(_other.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 1 });
+        Assert.True(await _cluster.Move.CopyInAsync(_other.Source) is { IsComplete: true, Kept: 1 });
         await _cluster.Move.FinishAsync();
 
         await _cluster.DeployAsync(silo => silo.UseTransactions());
