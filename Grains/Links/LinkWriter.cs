@@ -51,7 +51,8 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
             Dispose();
             return false;
         }
-        if (TaskScheduler.Current != loop) _ = FlushAsync();
+        // A write must not resume on a grain's scheduler, because the grain can end first.
+        if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
         else SharedWork.Start(static writer => ((LinkWriter)writer!).FlushAsync(), this, TaskCreationOptions.None, loop);
         return true;
     }
@@ -87,8 +88,7 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
     {
         try
         {
-            // The caller's scheduler may be that of a grain, which can end before the write does.
-            while (TakeWaiting()) await stream.WriteAsync(_writing.WrittenMemory).ConfigureAwait(false);
+            while (TakeWaiting()) await stream.WriteAsync(_writing.WrittenMemory);
         }
         catch (Exception failure) when (DirectLink.IsBroken(failure))
         {

@@ -22,6 +22,7 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
+        "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
     ];
 
     [Theory]
@@ -48,7 +49,7 @@ public sealed partial class FaultPointTests
     public void No_host_sees_the_type_of_the_fault_points() => Assert.DoesNotContain(
         Assembly.Load("Orleans.Raft.Core").GetCustomAttributes<InternalsVisibleToAttribute>(),
         friend => friend.AssemblyName is "Orleans.Raft.Server" or "Orleans.Raft.Silo" or "Orleans.Raft.Embedded"
-            or "Orleans.Raft.Embedded.Library");
+            or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains");
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()
