@@ -32,8 +32,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
         bool hasBegun = await _stages.HasBegunAsync(token);
         if (MovesStates) await NotePartAsync(_stages.Keys.MovesStates, token);
         if (MovesReminders) await NotePartAsync(_stages.Keys.MovesReminders, token);
-        if (hasBegun) await TakeRemindersAsync(token);
-        else await BeginAsync(token);
+        if (!hasBegun) await BeginAsync(token);
         LogBegun(logger, name);
         HasEnded = true;
     }
@@ -53,7 +52,6 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
             throw new JobWaitsException($"The move of the grain storage '{name}' has not begun. These silos do not take "
                 + $"part: {string.Join(", ", missing.Order())}.");
         }
-        await TakeRemindersAsync(token);
         await _stages.BeginAsync(token);
     }
 
@@ -63,12 +61,6 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
         if (_stages.Direction == MoveDirection.In && !await _stages.Rows.HasAsync(key, token))
             await _stages.Store.PutAsync(key, "1"u8.ToArray(), cancellationToken: token);
     }
-
-    /// <summary>From now on, this move's stage tells where the reminders are.</summary>
-    private Task TakeRemindersAsync(CancellationToken token) => _stages.Direction == MoveDirection.In && MovesReminders
-        ? new MoveRows(_stages.Store, services.GetRequiredService<RecordStore>(),
-            _stages.Keys with { Provider = MoveKeys.Reminders }).ForgetElsewhereAsync(token)
-        : Task.CompletedTask;
 
     private byte[] KeyOf(SiloAddress silo) =>
         _stages.Keys.Of($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");

@@ -22,10 +22,11 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
 
     public bool HasReminders => _hasReminders ??= ReminderTable is { } table && !IsOwn(table)
         && ClassOf(services.GetService<IReminderTable>) is { Name: not "InMemoryReminderTable" } type
-        && (IsOfOrleans(type) || (!IsOurs(type) && !registered.Any(one => one.ServiceType == table.ServiceType && IsOwn(one))));
+        && (IsOfOrleans(type) || (!IsOurs(type) && !Own.Any(own => own.ServiceType == table.ServiceType)));
 
-    /// <summary>Whether the reminders are in the store, without a move.</summary>
-    public bool HasOwnReminders => ReminderTable is { } table && IsOwn(table);
+    /// <summary>The store's own registrations, also those that the application has since replaced with a wrapper.</summary>
+    private IEnumerable<ServiceDescriptor> Own => registered.Where(service => !service.IsKeyedService)
+        .Select(service => service.ImplementationInstance).OfType<OwnProvider>().Select(own => own.Registration);
 
     private ServiceDescriptor? ReminderTable =>
         registered.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService);
@@ -49,8 +50,7 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
         }
     }
 
-    private bool IsOwn(ServiceDescriptor provider) => registered.Any(service =>
-        service is { IsKeyedService: false, ImplementationInstance: OwnProvider own } && own.Registration == provider);
+    private bool IsOwn(ServiceDescriptor provider) => Own.Contains(provider);
 
     /// <remarks>If the store has a storage of that name too, a class of the application may be a wrapper around it.</remarks>
     private bool IsOtherStorage(string name) => ClassOf(() => services.GetKeyedService<IGrainStorage>(name)) is { } type

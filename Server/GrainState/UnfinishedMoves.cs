@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 /// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
-internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
+internal sealed class UnfinishedMoves(SiloStates states)
 {
     private readonly ConcurrentDictionary<string, bool> _checked = [];
 
@@ -19,14 +19,8 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
         var any = new StateKind(states.Rows.Service, ProviderKeys.Part(storage), "", "");
         bool lacksMove = states.OptionsOf(any) is not null && states.MoveOf(any) is null;
         if (lacksMove && await states.Rows.Store.GetAsync(any.Move.Stage, default, token)
-            is { Span: not [(byte)MoveStage.Finished] } stage && others?.Storages.Contains(storage) != true)
+            is { Span: not [(byte)MoveStage.Finished] })
         {
-            if (stage.Span is [(byte)MoveStage.Prepared])
-            {
-                throw new InvalidOperationException($"The states of the grain storage '{storage}' are in another provider, "
-                    + "and have not moved. Start the silos with that provider and "
-                    + $"MoveIntoOrleansRaft(\"{storage}\"). To begin without those states, run 'kv moves skip {storage}'.");
-            }
             throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
                 + "states may be missing. Start the silos with the old provider and MoveIntoOrleansRaft again, and "
                 + "finish it.");

@@ -23,8 +23,7 @@ internal sealed partial class MovedSubscriptionsCheck(IServiceProvider services,
             {
                 if (move.Keys.Service != ProviderKeys.Part(services.GetCluster().ServiceId)
                     || ProviderKeys.TextOf(move.Keys.Provider) is not { } name || !registered.IsKeyedService(streams, name)
-                    || registered.IsKeyedService(typeof(IGrainStorage), name)
-                    || await move.DescribeStageAsync(cancellationToken) is MoveRows.NoMove or MoveRows.Skipped) continue;
+                    || registered.IsKeyedService(typeof(IGrainStorage), name)) continue;
                 throw new OrleansConfigurationException(
                     $"The subscriptions of the stream provider '{name}' have moved with "
                     + $"the grain storage of that name, which this silo lacks. Add AddOrleansRaftGrainStorage(\"{name}\").");

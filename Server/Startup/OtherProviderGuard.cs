@@ -7,10 +7,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>
-/// Keeps a silo from using another provider whose data has begun to move into the store. Also notes in the store which
-/// providers have their data elsewhere, so that the store's providers do not take their place without a move.
-/// </summary>
+/// <summary>Keeps a silo from using another provider whose data has begun to move into the store.</summary>
 internal sealed partial class OtherProviderGuard(
     IServiceProvider services, OtherProviders others, ILogger<OtherProviderGuard> logger)
     : Job("other-providers", TimeSpan.FromSeconds(1))
@@ -28,8 +25,7 @@ internal sealed partial class OtherProviderGuard(
     {
         try
         {
-            if ((await FindBegunMoveAsync(token) ?? await FindMissingRemindersAsync(token)) is { } refusal)
-                throw new OrleansConfigurationException(refusal);
+            if (await FindBegunMoveAsync(token) is { } refusal) throw new OrleansConfigurationException(refusal);
         }
         catch (KeyValueException failure)
         {
@@ -44,19 +40,9 @@ internal sealed partial class OtherProviderGuard(
         if (await FindBegunMoveAsync(token) is { } refusal)
         {
             LogStops(logger, refusal);
+            Environment.ExitCode = 1;
             services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-            return;
         }
-        foreach (string name in others.Storages)
-        {
-            MoveRows move = RowsOf(name);
-            if (await move.ReadStageAsync(token) is null && !await new StateBrowser(Store)
-                .ListAsync(new StateFilter(move.Keys.Service, move.Keys.Provider), keysOnly: true, token: token).AnyAsync(token))
-                await move.NoteElsewhereAsync(token);
-        }
-        if (others.HasReminders
-            && !await Store.ScanAsync(new GrainKeys("reminders", Service).All, new(Limit: 1), token).AnyAsync(token))
-            await RowsOf(MoveKeys.Reminders).NoteElsewhereAsync(token);
         HasEnded = true;
     }
 
@@ -82,15 +68,9 @@ internal sealed partial class OtherProviderGuard(
         await move.NoteOutsidersAsync(services.GetRequiredService<ILocalSiloDetails>().Name, token);
         return $"The {what} are written to the store since their move began, but this silo has only the old provider. It "
             + $"would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{name}\") after that provider. To go "
-            + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{name}\") instead, and copy out.";
+            + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{name}\") instead, and copy out. If this silo never uses "
+            + "the provider, call GrainStateMove.BeginAsync on one that has the move.";
     }
-
-    private async Task<string?> FindMissingRemindersAsync(CancellationToken token) =>
-        others.HasOwnReminders && await RowsOf(MoveKeys.Reminders).ReadStageAsync(token) == MoveStage.Prepared
-            ? "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
-                + "with that provider, and add MoveIntoOrleansRaft() after it. To begin without those reminders, run "
-                + $"'kv moves skip {MoveKeys.Reminders}' while a silo with that provider runs."
-            : null;
 
     [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]
     private static partial void LogStops(ILogger logger, string reason);

@@ -42,8 +42,6 @@ internal sealed record MoveAccount(string Phase, DateTimeOffset At, (string Name
 /// <summary>The rows of one move that silos and tools share.</summary>
 internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKeys keys)
 {
-    public const string NoMove = "no-move", Skipped = "skipped";
-
     private static readonly byte[] Present = "1"u8.ToArray();
 
     public MoveKeys Keys => keys;
@@ -78,39 +76,18 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
         : row.Span is [>= 1 and <= 3 and var number] ? (MoveStage)number
         : throw RowFormat.Unreadable(keys.Stage);
 
-    /// <returns><c>no-move</c>, <c>skipped</c>, <c>waiting</c>, <c>moving</c>, <c>finished</c> or <c>moving-out</c>.
-    /// </returns>
+    /// <returns><c>waiting</c>, <c>moving</c>, <c>finished</c> or <c>moving-out</c>.</returns>
     public async Task<string> DescribeStageAsync(CancellationToken token) =>
         await store.GetAsync(keys.Mirrors, default, token) is not null ? "moving-out"
         : await ReadStageAsync(token) switch
         {
             MoveStage.Finished => "finished",
             MoveStage.Moving => "moving",
-            null when await HasAsync(keys.Skipped, token) => Skipped,
-            MoveStage.Prepared when await HasAsync(keys.Elsewhere, token) && !await HasAsync(keys.MovesStates, token) => NoMove,
             _ => "waiting",
         };
 
     public async Task<bool> HasAsync(byte[] key, CancellationToken token) =>
         await store.GetAsync(key, default, token) is not null;
-
-    /// <summary>Notes that another provider has the data, unless the storage has a stage or was skipped.</summary>
-    public Task NoteElsewhereAsync(CancellationToken token) => new WritePlan()
-        .RequireAbsent(keys.Stage, Reason.Move).RequireAbsent(keys.Skipped, Reason.Move)
-        .Put(keys.Stage, new[] { (byte)MoveStage.Prepared }, Reason.Move).Put(keys.Elsewhere, Present, Reason.Move)
-        .CommitAsync(store, token);
-
-    /// <summary>Undoes <see cref="NoteElsewhereAsync"/>.</summary>
-    public async Task ForgetElsewhereAsync(CancellationToken token)
-    {
-        if (await HasAsync(keys.Elsewhere, token)) await Unprepare().CommitAsync(store, token);
-    }
-
-    /// <summary>Lets the storage begin empty in the store.</summary>
-    /// <returns>False if its move has begun.</returns>
-    public async Task<bool> TrySkipAsync(CancellationToken token) =>
-        await Unprepare().Put(keys.Skipped, Present, Reason.Move).CommitAsync(store, token) is null
-        || await DescribeStageAsync(token) == Skipped;
 
     /// <summary>Keeps the move from finishing until a copy has run without such silos.</summary>
     /// <param name="silos">The names of silos that do not take part.</param>
@@ -133,7 +110,6 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     /// <returns>Null if the last copy's report has the reason.</returns>
     public async Task<string?> ExplainRefusalAsync(CancellationToken token) => await DescribeStageAsync(token) switch
     {
-        NoMove or Skipped => "This storage has no move. Add MoveIntoOrleansRaft for it on all silos.",
         "waiting" => "The move has not begun, because not all silos take part yet. The log names them.",
         _ => await DescribeOutsidersAsync(token) ?? (await ReadAccountAsync(token) is null
             ? "The move needs a complete copy, and none has begun. Name a source in the settings "
@@ -165,7 +141,4 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
 
     public Task WriteAccountAsync(MoveAccount account, CancellationToken token) =>
         records.OverwriteAsync(keys.Of("account"), account.Encode(), timeToLive: null, token);
-
-    private WritePlan Unprepare() => new WritePlan().RequireValue(keys.Stage, new[] { (byte)MoveStage.Prepared }, Reason.Move)
-        .Delete(keys.Stage, Reason.Move).Delete(keys.Elsewhere, Reason.Move);
 }

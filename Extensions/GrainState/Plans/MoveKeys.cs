@@ -4,9 +4,6 @@ namespace Orleans.Raft.Extensions;
 /// <remarks>Both names are already escaped by <see cref="ProviderKeys.Part(string)"/>.</remarks>
 internal readonly record struct MoveKeys(string Service, string Provider)
 {
-    /// <summary>Stands for a reminder table of another provider, as long as that has no move.</summary>
-    public const string Reminders = "reminder-table";
-
     /// <summary>The row that says how far the move has come.</summary>
     public byte[] Stage => Of("stage");
 
@@ -24,12 +21,6 @@ internal readonly record struct MoveKeys(string Service, string Provider)
 
     /// <summary>Names silos that have run without the move since the last copy began.</summary>
     public byte[] Outsiders => Of("outsiders");
-
-    /// <summary>Present if a silo without a move has created the stage, because it has another provider.</summary>
-    public byte[] Elsewhere => Of("elsewhere");
-
-    /// <summary>Present if the operator has said that the storage begins empty in the store.</summary>
-    public byte[] Skipped => Of("skipped");
 
     public byte[] Of(string row) => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/{row}");
 }

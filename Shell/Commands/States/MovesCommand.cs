@@ -9,14 +9,13 @@ internal sealed class MovesCommand : ShellCommand
 
     public override string Name => "moves";
 
-    public override string Usage => "moves [finish|skip|kept|discard STORAGE] [--service ID] [--limit N] [--spares] [--all]";
+    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--spares] [--all]";
 
     public override string Summary => "Shows the moves of grain storages from other providers, and finishes them.";
 
     public override string Details => $"""
         moves                  storage= service= stage= copy= and the last copy's counts, then its problems
         moves finish STORAGE   ends a move whose copy is complete
-        moves skip STORAGE     lets a storage of another provider begin empty in the store, without a move
         moves kept STORAGE     lists N (default {DefaultLimit}) kept rows without a known grain; --all adds the spares
         moves discard STORAGE  deletes the kept rows: --spares those with a known grain, --all all of them. Even a spare can
                                be the only copy of a state that a grain makes itself, or whose class is not in this build.
@@ -26,7 +25,7 @@ internal sealed class MovesCommand : ShellCommand
         [new("service", TakesValue: true), new("limit", TakesValue: true), new("spares", TakesValue: false),
             new("all", TakesValue: false)];
 
-    public override IReadOnlyList<string> Verbs { get; } = ["finish", "skip", "kept", "discard"];
+    public override IReadOnlyList<string> Verbs { get; } = ["finish", "kept", "discard"];
 
     public override (int Min, int Max) ArgumentCount => (0, 2);
 
@@ -38,7 +37,7 @@ internal sealed class MovesCommand : ShellCommand
     {
         if (arguments.Count > 0 && !Verbs.Any(verb => Means(arguments[0], verb)))
             throw new ShellException(
-                "BadArgument", $"{arguments[0].Quoted} is not finish, skip, kept or discard; usage: {Usage}");
+                "BadArgument", $"{arguments[0].Quoted} is not finish, kept or discard; usage: {Usage}");
         MoveRows[] moves = await MoveRows.ListAsync(context.Store, new RecordStore(context.Store), cancellationToken)
             .Where(move => (arguments.Option("service") is not { } service || Means(service, move.Keys.Service))
                 && (arguments.Count == 0 || Means(arguments[1], move.Keys.Provider))).ToArrayAsync(cancellationToken);
@@ -51,7 +50,6 @@ internal sealed class MovesCommand : ShellCommand
             ? $"the storage {arguments[1].Quoted} has no move; type moves to list them"
             : $"several services move a storage {arguments[1].Quoted}; name one with --service");
         await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
-            : Means(arguments[0], "skip") ? SkipAsync(context, one, cancellationToken)
             : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
             : DiscardAsync(context, one, arguments, cancellationToken));
     }
@@ -92,13 +90,6 @@ internal sealed class MovesCommand : ShellCommand
         if (!await move.TryFinishAsync(token))
             throw new AdministrationRefusedException(await move.ExplainRefusalAsync(token)
                 ?? "The move needs a complete copy first; type moves to see its problems.");
-        if (context.Output.Json is null) context.Output.Line("OK");
-    }
-
-    private static async Task SkipAsync(ShellContext context, MoveRows move, CancellationToken token)
-    {
-        if (!await move.TrySkipAsync(token))
-            throw new AdministrationRefusedException("The move has begun, so it cannot be skipped; finish it, or move out.");
         if (context.Output.Json is null) context.Output.Line("OK");
     }
 
