@@ -60,7 +60,7 @@ internal sealed class StateRows
     /// <exception cref="InvalidOperationException">The change lacks the values of a unique index.</exception>
     public Task<RecordWrite> ChangeAsync(
         StateAddress address, RecordVersion expected, StateChange change, CancellationToken token) =>
-        Store is KvClient client && IsPlain(address, expected, change)
+        Records.Client is { } client && IsPlain(address, expected, change)
             ? ChangePlainAsync(client, address, expected, change, token)
             : PlanAndCommitAsync(address, expected, change, token);
 

@@ -35,6 +35,9 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
 
     public ProviderRuntime Runtime { get; } = runtime ?? ProviderRuntime.System;
 
+    /// <summary>The client that commits the records; null if the store is of another class.</summary>
+    public KvClient? Client { get; } = store as KvClient;
+
     /// <summary>Whether a write without an answer is repeated until its outcome is known.</summary>
     public bool AwaitsOutcomes { get; init; }
 

@@ -228,7 +228,7 @@ public sealed class ClusterCommandTests
         await runner.RunAsync(where: null, () => Lexer.Split("put k v"u8), CancellationToken.None);
 
         string[] printed = Encoding.UTF8.GetString(output.ToArray()).Split('\n');
-        Assert.StartsWith($"ERR Canceled: {line.Split(' ')[0]}: stopped waiting; the cluster goes on", printed[0]);
+        Assert.StartsWith($"ERR Canceled: {line.Split(' ')[0]}: stopped waiting; the cluster continues", printed[0]);
         Assert.EndsWith($"safe: {again}", printed[0]);
         Assert.Equal(["OK", ""], printed[1..]);
         Assert.Equal(1, runner.ExitCode);
