@@ -25,7 +25,15 @@ public sealed class VisitGrain([PersistentState("visits")] IPersistentState<int>
     }
 }
 
+/// <summary>
+/// OpenTelemetry joins the instruments of the same name in a process, and drops their series when one of them ends. So no
+/// other silo may stop during a scrape.
+/// </summary>
+[CollectionDefinition(nameof(OnlySilo), DisableParallelization = true)]
+public sealed class OnlySilo;
+
 /// <summary>Tests the files in <c>deploy/monitoring</c> with Prometheus.</summary>
+[Collection(nameof(OnlySilo))]
 public sealed partial class MonitoringTests : IDisposable
 {
     private static readonly string Files = Path.Combine(ProgramFiles.Repository!, "deploy/monitoring");
