@@ -75,6 +75,8 @@ public sealed class LargeRequestTests(EmbeddedSite site) : IClassFixture<Embedde
         ProcessStartInfo start = ProgramFiles.Command(
             ProgramFiles.Find("Embedded"), ["--data", Path.Combine(directory, "data"), "--http", $"{port}"]);
         (start.Environment["DOTNET_GCHeapHardLimit"], start.Environment["DOTNET_GCgen0size"]) = ("0x10000000", null);
+        // With the threshold that ./test sets for large objects, the runtime crashes in so small a heap.
+        start.Environment["DOTNET_GCLOHThreshold"] = null;
         File.WriteAllText(Path.Combine(directory, "log"), "");
         using (var embedded = ShellProcess.Start(start, Path.Combine(directory, "log")))
         {

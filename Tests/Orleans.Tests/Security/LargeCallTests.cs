@@ -146,6 +146,8 @@ public sealed class LargeCallTests : IDisposable
         ProcessStartInfo start = ProgramFiles.Command(ProgramFiles.Find("Silo"), ["--name", "one", "--nodes", "one",
             "--data", _directory, "--silo-port", $"{FreePort()}", "--gateway-port", $"{port}"]);
         (start.Environment["DOTNET_GCHeapHardLimit"], start.Environment["DOTNET_GCgen0size"]) = ("0x10000000", null);
+        // With the threshold that ./test sets for large objects, the runtime crashes in so small a heap.
+        start.Environment["DOTNET_GCLOHThreshold"] = null;
         using var silo = SiloProcess.Start("one", start, log);
         await silo.Ready.WaitAsync(RaftTestCluster.Deadline);
         using IHost client = new HostBuilder().UseOrleansClient(builder => builder.UseGatewayHosts($"127.0.0.1:{port}")
