@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Storage;
 
@@ -10,6 +11,8 @@ public sealed class RocksDbTests : IAsyncLifetime
 
     private readonly LocalDisk _disk = new(Directory.CreateTempSubdirectory("rocks-").FullName);
     private IRowEngine _engine = null!;
+
+    private delegate void SetOptions(nint database, int count, string[] names, string[] values, ref nint error);
 
     private string Folder => Path.Combine(_disk.FullPath, "rows");
 
@@ -105,16 +108,21 @@ public sealed class RocksDbTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_that_outrun_the_flushes_wait_and_all_take_effect()
+    public async Task A_write_waits_while_RocksDB_stops_writes_and_then_takes_effect()
     {
-        for (int round = 0; round < 1000 && !await HasStalledAsync(); round++) await FillAsync();
-        Assert.True(await HasStalledAsync());
-        await WriteAsync(batch => batch.Put(KeyOf(Rows), [1]));
-        Assert.Equal((Rows + 1, null), (Count(_engine.Latest), _engine.Status.Failure));
+        await FillAsync();
+        await _engine.DisposeAsync();
+        // Opening moves the rows into one file of level 0, which is too few for a compaction.
+        Database database = Database.Open(Folder, 1 << 20, creates: false);
+        _engine = new RocksRowEngine(database, flushes: false);
+        SetOption(database, "level0_stop_writes_trigger", "1");
+        Task write = WriteAsync(batch => batch.Put(KeyOf(Rows), [1]));
+        await WaitAsync(() => write.IsCompleted || _engine.Status is { SlowsWrites: true, Wait: not null });
+        Assert.False(write.IsCompleted);
 
-        async Task<bool> HasStalledAsync() => (await File.ReadAllTextAsync(Path.Combine(Folder, "LOG"))) is var log
-            && (log.Contains("Stopping writes", StringComparison.Ordinal)
-                || log.Contains("Stalling writes", StringComparison.Ordinal));
+        SetOption(database, "level0_stop_writes_trigger", "36");
+        await write;
+        Assert.Equal((Rows + 1, null), (Count(_engine.Latest), _engine.Status.Failure));
     }
 
     [Fact]
@@ -149,6 +157,14 @@ public sealed class RocksDbTests : IAsyncLifetime
     [InlineData(ulong.MaxValue, 1000)]
     public void RocksDB_keeps_only_a_part_of_the_files_that_the_process_may_open(ulong limit, int files) =>
         Assert.Equal(files, OpenFileLimit.Within(limit));
+
+    private static void SetOption(Database database, string name, string value)
+    {
+        nint library = NativeLibrary.Load("rocksdb", typeof(Database).Assembly, DllImportSearchPath.AssemblyDirectory), error = 0;
+        Marshal.GetDelegateForFunctionPointer<SetOptions>(NativeLibrary.GetExport(library, "rocksdb_set_options"))(
+            database.Handle, 1, [name], [value], ref error);
+        Native.Check(error, database.Directory);
+    }
 
     private static byte[] KeyOf(int number) => Bytes.Of($"key-{number:D5}");
 
