@@ -33,6 +33,7 @@ internal static class ReservedKeyTable
         ("leases/", Owner.Process),
         ("restore", Owner.Process),
         ("backup/", Owner.Store),
+        ("elsewhere/", Owner.Store),
     ];
 
     private static readonly (byte[] Name, Owner Owner)[] s_others =

@@ -24,12 +24,30 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
         && ClassOf(services.GetService<IReminderTable>) is { Name: not "InMemoryReminderTable" } type
         && (IsOfOrleans(type) || (!IsOurs(type) && !Own.Any(own => own.ServiceType == table.ServiceType)));
 
+    /// <summary>Whether the reminders are in the store, without a move.</summary>
+    public bool HasOwnReminders => ReminderTable is { } table && IsOwn(table);
+
+    /// <summary>The storages, or <see cref="ElsewhereRow.Reminders"/>, whose data may stay behind.</summary>
+    public string[] BeginningEmpty => services.GetOptions<OrleansRaftSiloOptions>().BeginEmpty?
+        .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+
     /// <summary>The store's own registrations, also those that the application has since replaced with a wrapper.</summary>
     private IEnumerable<ServiceDescriptor> Own => registered.Where(service => !service.IsKeyedService)
         .Select(service => service.ImplementationInstance).OfType<OwnProvider>().Select(own => own.Registration);
 
     private ServiceDescriptor? ReminderTable =>
         registered.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService);
+
+    public static string HowToBeginEmpty(string name) => $"To do without them, add '{name}' to the setting "
+        + $"{OrleansRaftSiloOptions.Section}:{nameof(OrleansRaftSiloOptions.BeginEmpty)}.";
+
+    public ElsewhereRow RowOf(string name) => new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+
+    /// <summary>Whether another provider has this data, although this silo has neither that provider nor a move.</summary>
+    /// <param name="name">A storage's name, or <see cref="ElsewhereRow.Reminders"/>.</param>
+    public async Task<bool> LeavesBehindAsync(string name, CancellationToken token) =>
+        !BeginningEmpty.Contains(name) && await RowOf(name).IsUnmovedAsync(services.GetStore(), token)
+        && !Storages.Contains(name);
 
     private static bool IsOurs(Type type) => type.Namespace is "Orleans.Raft.Server" or "Orleans.Raft.Migration";
 

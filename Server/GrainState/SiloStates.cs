@@ -37,7 +37,7 @@ internal sealed class SiloStates(
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
-    public UnfinishedMoves Moves => field ??= new(this);
+    public UnfinishedMoves Moves => field ??= new(this, services.GetService<OtherProviders>());
 
     private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 

@@ -21,7 +21,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     public async ValueTask<bool> AdoptAsync<T>(StateRecord state, CancellationToken token)
     {
         // Until the move has finished it can add rows, which this silo would learn too late.
-        await states.Moves.RequireNoneAsync(provider, token);
+        await states.Moves.RequireReadableAsync(provider, token);
         if (await Kept.FindAsync(state, token) is not { } kept) return false;
         if (await ReadAsync(state, token) is not null) return true;
         T? value = await state.DeserializeAsync<T>(kept.Row.Payload, options, token);
@@ -48,11 +48,11 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     public IStateRow RowOf(StateRecord state) => new Row(this, states.Rows, states.AddressOf(provider, state));
 
     private Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
-        states.Moves.IsChecked(provider) ? states.Rows.ReadAsync(address, token) : CheckAndReadAsync(address, token);
+        states.Moves.IsReadable(provider) ? states.Rows.ReadAsync(address, token) : CheckAndReadAsync(address, token);
 
     private async Task<StoredRecord?> CheckAndReadAsync(StateAddress address, CancellationToken token)
     {
-        await states.Moves.RequireNoneAsync(provider, token);
+        await states.Moves.RequireReadableAsync(provider, token);
         return await states.Rows.ReadAsync(address, token);
     }
 

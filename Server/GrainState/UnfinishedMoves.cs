@@ -7,24 +7,44 @@ namespace Orleans.Raft.Server;
 /// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
-internal sealed class UnfinishedMoves(SiloStates states)
+/// <param name="others">Null outside a silo.</param>
+internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
 {
-    private readonly ConcurrentDictionary<string, bool> _checked = [];
+    private readonly ConcurrentDictionary<string, bool> _finished = [];
+    private readonly ConcurrentDictionary<string, bool> _readable = [];
 
-    public bool IsChecked(string storage) => _checked.ContainsKey(storage);
+    public bool IsReadable(string storage) => _readable.ContainsKey(storage);
 
+    /// <summary>Refuses a storage whose move has not finished, or was never begun.</summary>
+    public async Task RequireReadableAsync(string storage, CancellationToken token)
+    {
+        if (IsReadable(storage)) return;
+        await RequireNoneAsync(storage, token);
+        if (others is not null && LacksMove(storage) && await others.LeavesBehindAsync(storage, token))
+        {
+            throw new InvalidOperationException($"The states of the grain storage '{storage}' are in another provider, and "
+                + $"have not moved. Start the silos with that provider and MoveIntoOrleansRaft(\"{storage}\"). "
+                + OtherProviders.HowToBeginEmpty(storage));
+        }
+        _readable[storage] = true;
+    }
+
+    /// <summary>Refuses a storage whose move has begun and not finished.</summary>
     public async Task RequireNoneAsync(string storage, CancellationToken token)
     {
-        if (IsChecked(storage)) return;
-        var any = new StateKind(states.Rows.Service, ProviderKeys.Part(storage), "", "");
-        bool lacksMove = states.OptionsOf(any) is not null && states.MoveOf(any) is null;
-        if (lacksMove && await states.Rows.Store.GetAsync(any.Move.Stage, default, token)
+        if (_finished.ContainsKey(storage)) return;
+        if (LacksMove(storage) && await states.Rows.Store.GetAsync(AnyKindOf(storage).Move.Stage, default, token)
             is { Span: not [(byte)MoveStage.Finished] })
         {
             throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
                 + "states may be missing. Start the silos with the old provider and MoveIntoOrleansRaft again, and "
                 + "finish it.");
         }
-        _checked[storage] = true;
+        _finished[storage] = true;
     }
+
+    private StateKind AnyKindOf(string storage) => new(states.Rows.Service, ProviderKeys.Part(storage), "", "");
+
+    private bool LacksMove(string storage) =>
+        states.OptionsOf(AnyKindOf(storage)) is not null && states.MoveOf(AnyKindOf(storage)) is null;
 }

@@ -128,6 +128,10 @@ public sealed class OrleansRaftSiloOptions
     /// <summary>The restore takes the last backup up to this time. Default: the latest.</summary>
     public DateTimeOffset? RestoreAt { get; set; }
 
+    /// <summary>The grain storages that take another provider's place without a move, and so begin empty, separated by
+    /// commas. <c>reminder-table</c> stands for the reminders. Default: none, so such a storage refuses to serve.</summary>
+    public string? BeginEmpty { get; set; }
+
     // Only the configuration sets these. Code sets the same in OrleansRaftOptions.
     internal int? Groups { get; set; }
 

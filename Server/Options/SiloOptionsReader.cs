@@ -9,8 +9,9 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCollection? services = null)
     : IConfigureOptions<OrleansRaftSiloOptions>, IValidateOptions<OrleansRaftSiloOptions>
 {
-    /// <summary>The <c>Silo</c> program needs neither of the last two.</summary>
-    private static readonly SharedSetting[] s_settings = [.. SharedSettings.All, new("Instance"), new("Recovering")];
+    /// <summary>The <c>Silo</c> program needs none of the last three.</summary>
+    private static readonly SharedSetting[] s_settings =
+        [.. SharedSettings.All, new("Instance"), new("Recovering"), new("BeginEmpty")];
 
     public void Configure(OrleansRaftSiloOptions options)
     {

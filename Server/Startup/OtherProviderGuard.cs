@@ -7,14 +7,21 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Keeps a silo from using another provider whose data has begun to move into the store.</summary>
+/// <summary>
+/// Keeps a silo from using another provider whose data has begun to move into the store, and from using the store for
+/// reminders that have not moved. Also records which providers have their data elsewhere.
+/// </summary>
 internal sealed partial class OtherProviderGuard(
     IServiceProvider services, OtherProviders others, ILogger<OtherProviderGuard> logger)
     : Job("other-providers", TimeSpan.FromSeconds(1))
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
-    public override bool IsNeeded => others.Storages is not [] || others.HasReminders;
+    private volatile bool _isChecked;
+
+    public override bool IsNeeded => others.HasOwnReminders || Others.Any() || others.BeginningEmpty is not [];
+
+    private IEnumerable<string> Others => others.HasReminders ? [.. others.Storages, ElsewhereRow.Reminders] : others.Storages;
 
     private IKeyValueStore Store => services.GetStore();
 
@@ -25,7 +32,8 @@ internal sealed partial class OtherProviderGuard(
     {
         try
         {
-            if (await FindBegunMoveAsync(token) is { } refusal) throw new OrleansConfigurationException(refusal);
+            if (await FindRefusalAsync(token) is { } refusal) throw new OrleansConfigurationException(refusal);
+            _isChecked = true;
         }
         catch (KeyValueException failure)
         {
@@ -37,11 +45,17 @@ internal sealed partial class OtherProviderGuard(
     {
         if (services.GetRequiredService<LateFormation>().IsAwaited) throw new JobWaitsException("The store has not formed yet.");
         // Not every start waits for the store. No move can begin later, because this silo does not take part.
-        if (await FindBegunMoveAsync(token) is { } refusal)
+        if (!_isChecked && await FindRefusalAsync(token) is { } refusal)
         {
             LogStops(logger, refusal);
             Environment.ExitCode = 1;
             services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        }
+        else
+        {
+            foreach (string name in Others) await others.RowOf(name).WriteAsync(Store, token);
+            foreach (string name in others.BeginningEmpty.Except(Others))
+                await Store.DeleteAsync(others.RowOf(name).Key, default, token);
         }
         HasEnded = true;
     }
@@ -49,8 +63,14 @@ internal sealed partial class OtherProviderGuard(
     private MoveRows RowsOf(string name) => new(Store, services.GetService<RecordStore>() ?? new RecordStore(Store),
         new MoveKeys(ProviderKeys.Part(Service), ProviderKeys.Part(name)));
 
-    private async Task<string?> FindBegunMoveAsync(CancellationToken token)
+    private async Task<string?> FindRefusalAsync(CancellationToken token)
     {
+        if (others.HasOwnReminders && await others.LeavesBehindAsync(ElsewhereRow.Reminders, token))
+        {
+            return "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the "
+                + "silos with that provider, and add MoveIntoOrleansRaft() after it. "
+                + OtherProviders.HowToBeginEmpty(ElsewhereRow.Reminders);
+        }
         foreach (string name in others.Storages)
         {
             if (await RefuseAsync(name, RowsOf(name).Keys.MovesStates, $"states of the grain storage '{name}'", token)

@@ -39,11 +39,13 @@ internal sealed class MovesCommand : ShellCommand
             throw new ShellException(
                 "BadArgument", $"{arguments[0].Quoted} is not finish, kept or discard; usage: {Usage}");
         MoveRows[] moves = await MoveRows.ListAsync(context.Store, new RecordStore(context.Store), cancellationToken)
-            .Where(move => (arguments.Option("service") is not { } service || Means(service, move.Keys.Service))
-                && (arguments.Count == 0 || Means(arguments[1], move.Keys.Provider))).ToArrayAsync(cancellationToken);
+            .Where(move => IsOfService(move.Keys.Service) && (arguments.Count == 0 || Means(arguments[1], move.Keys.Provider)))
+            .ToArrayAsync(cancellationToken);
         if (arguments.Count == 0)
         {
-            await ShowAsync(context, moves, cancellationToken);
+            ElsewhereRow[] unmoved = await ElsewhereRow.ListUnmovedAsync(context.Store, cancellationToken)
+                .Where(row => IsOfService(row.Service)).ToArrayAsync(cancellationToken);
+            await ShowAsync(context, moves, unmoved, cancellationToken);
             return;
         }
         MoveRows one = moves is [var only] ? only : throw new ShellException("BadArgument", moves is []
@@ -52,16 +54,19 @@ internal sealed class MovesCommand : ShellCommand
         await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
             : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
             : DiscardAsync(context, one, arguments, cancellationToken));
+
+        bool IsOfService(string service) => arguments.Option("service") is not { } wanted || Means(wanted, service);
     }
 
     private static bool Means(Word word, string part) =>
         ProviderKeys.PartOrSelf(System.Text.Encoding.UTF8.GetString(word.Bytes.Span)) == part;
 
-    private static async Task ShowAsync(ShellContext context, MoveRows[] moves, CancellationToken token)
+    private static async Task ShowAsync(ShellContext context, MoveRows[] moves, ElsewhereRow[] unmoved, CancellationToken token)
     {
         List<(MoveKeys Keys, string Stage, MoveAccount? Account)> found = [];
         foreach (MoveRows move in moves)
             found.Add((move.Keys, await move.DescribeStageAsync(token), await move.ReadAccountAsync(token)));
+        foreach (ElsewhereRow row in unmoved) found.Add((new MoveKeys(row.Service, row.Name), "no-move", null));
         if (context.Output.Json is { } json)
         {
             json.List("moves", found, move =>

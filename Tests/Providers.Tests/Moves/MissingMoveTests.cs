@@ -51,4 +51,75 @@ public sealed class MissingMoveTests
         await Wait.UntilAsync(async () => (await move.CopyInAsync(StateSource.Empty)).IsComplete
             && await SharedCluster.RunAsync(first, "moves finish old") == "OK");
     }
+
+    [RedisFact]
+    public async Task A_storage_whose_move_was_forgotten_refuses_until_it_may_begin_empty()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo.UseOrleansRaft().AddMemoryGrainStorage("memory"), "Default"));
+        await Note(1).Write("old");
+        Assert.Matches(@"^storage=Default \S+ stage=no-move copy=none\n\(1 rows\)$", await cluster.RunAsync("moves"));
+        // An application that mixes providers for good keeps its indexes.
+        Assert.True(await cluster.Silo.GetRequiredService<SiloStates>().HaveArrivedAsync(default));
+
+        await cluster.DeployAsync(BeginEmpty("Other"));
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => Note(1).Read());
+        Assert.Contains("add 'Default' to the setting OrleansRaft:BeginEmpty", $"{refusal}");
+
+        await DeployAndRecordAsync(cluster, BeginEmpty("Other, Default"));
+        Assert.Null(await Note(1).Read());
+        await cluster.DeployAsync(_ => { });
+        Assert.Null(await Note(1).Read());
+        Assert.Equal("(0 rows)", await cluster.RunAsync("moves"));
+
+        IIntegerNote Note(int key) => cluster.Grains.GetGrain<IIntegerNote>(key);
+    }
+
+    [RedisFact]
+    public async Task A_storage_that_the_store_already_has_is_not_refused_after_another_provider_has_run()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(_ => { });
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("here");
+        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo, "Default"));
+        await cluster.DeployAsync(_ => { });
+        Assert.Equal("here", await cluster.Grains.GetGrain<IIntegerNote>(1).Read());
+    }
+
+    [RedisFact]
+    public async Task A_silo_does_not_start_with_reminders_that_have_not_moved() =>
+        Assert.Contains("add 'reminder-table' to the setting", $"{await ReplaceRemindersAsync(_ => { })}");
+
+    [RedisFact]
+    public async Task A_silo_starts_without_reminders_that_may_stay_behind() =>
+        Assert.Null(await ReplaceRemindersAsync(BeginEmpty("reminder-table")));
+
+    [RedisFact]
+    public async Task A_silo_does_not_start_without_the_storage_of_subscriptions_that_have_not_moved()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo.AddMemoryStreams("news"), "news"));
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync(silo => silo.AddMemoryStreams("news")));
+        Assert.Contains("are in another provider's grain storage of that name", $"{refusal}");
+    }
+
+    private static Action<ISiloBuilder> BeginEmpty(string names) =>
+        silo => silo.Services.PostConfigure<OrleansRaftSiloOptions>(options => options.BeginEmpty = names);
+
+    private static async Task<Exception?> ReplaceRemindersAsync(Action<ISiloBuilder> deployment)
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await DeployAndRecordAsync(cluster, other.AddRemindersTo);
+        return await Record.ExceptionAsync(() => cluster.DeployAsync(deployment));
+    }
+
+    private static async Task DeployAndRecordAsync(MovingCluster cluster, Action<ISiloBuilder> deployment)
+    {
+        await cluster.DeployAsync(deployment);
+        await Wait.UntilAsync(() => Task.FromResult(cluster.Silo.GetRequiredService<OtherProviderGuard>().HasEnded));
+    }
 }
