@@ -39,6 +39,8 @@ internal sealed class EmbeddedArguments
         "A new cluster does not balance replicas and leaders until 'balance on'." };
     private readonly Option<bool> _noFlush = new("--no-fsync") { Description =
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
+    private readonly Option<int> _timeout = StrictCommandLine.Number("--timeout", 5, 1, 3600,
+        "The longest time that one call to the store may take, in seconds.");
 
     private readonly Option<StoreEngine?> _engine = new("--engine")
     { Description = "Where the nodes keep their rows. A store of the other engine is converted." };
@@ -51,7 +53,7 @@ internal sealed class EmbeddedArguments
         new RootCommand("Orleans.Raft, embedded: a durable cluster in one process, with a shell.")
     {
         _data, _nodes, _groups, _splitAt, _zones, _replicas, _splitSize, _mergeSize, _goneAfter, _moves, _noBalance,
-        _noFlush, _engine, _withoutMajority, Http, NoColor, Verbose,
+        _noFlush, _timeout, _engine, _withoutMajority, Http, NoColor, Verbose,
     };
 
     public RootCommand Root { get; }
@@ -79,6 +81,7 @@ internal sealed class EmbeddedArguments
             IsBalanceOn = !parsed.GetValue(_noBalance),
             Placement = ReadPlacement(parsed),
         },
+        Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout)) },
         Engine = parsed.GetValue(_engine),
         FlushToDisk = !parsed.GetValue(_noFlush),
         StartsWithoutMajority = parsed.GetValue(_withoutMajority),

@@ -17,7 +17,7 @@ public sealed class FileShortageTests : IDisposable
     public async Task The_store_resumes_after_its_engine_and_its_log_could_open_no_file()
     {
         ProcessStartInfo start = ProgramFiles.Command(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),
-            ["--data", _directory, "--nodes", "1", "--groups", "1"]);
+            ["--data", _directory, "--nodes", "1", "--groups", "1", "--timeout", "20"]);
         // .NET ends the process if it cannot start a thread for its pool or for its compiler.
         start.Environment["DOTNET_TC_BackgroundWorkerTimeoutMs"] = "ffffffff";
         start.Environment["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "2";

@@ -134,7 +134,7 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
 
     private (int ExitCode, string Output, string Errors) Run(string input, params string[] arguments)
     {
-        var start = new ProcessStartInfo("dotnet", [Program, "--data", _directory, .. arguments])
+        var start = new ProcessStartInfo("dotnet", [Program, "--data", _directory, "--timeout", "60", .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
