@@ -85,8 +85,9 @@ public sealed partial class MonitoringTests : IDisposable
         foreach (string rule in rules) await HasResultAsync(prometheus, rule);
         foreach (Match metric in MetricName().Matches(string.Join(' ', rules) + Read("dashboard.json")))
             await Wait.UntilAsync(() => HasResultAsync(prometheus, metric.Value), metric.Value);
-        Assert.True(await HasResultAsync(prometheus, "raft_flush_duration_seconds_bucket{le=\"0.001\"}"));
-        Assert.True(await HasResultAsync(prometheus, "raft_state_duration_seconds_bucket{le=\"0.001\",grain_type=\"visit\"}"));
+        foreach (string bucket in (string[])["raft_flush_duration_seconds_bucket{le=\"0.001\"}",
+            "raft_state_duration_seconds_bucket{le=\"0.001\",grain_type=\"visit\"}"])
+            await Wait.UntilAsync(() => HasResultAsync(prometheus, bucket), bucket);
         await web.StopAsync();
     }
 

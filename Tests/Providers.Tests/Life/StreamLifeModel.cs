@@ -17,6 +17,9 @@ internal sealed class StreamLifeModel(StreamWorld world)
     /// <summary>The debts that a dead letter has shown. They outlast their subscription.</summary>
     private readonly HashSet<(Guid Subscriber, int Number)> _lettered = [];
 
+    /// <summary>Such a letter is deleted when any subscriber takes its event, so resending it promises nothing.</summary>
+    private readonly HashSet<(int Queue, string Id)> _republished = [];
+
     private readonly Dictionary<Guid, Guid> _subscriberOf = [];
 
     /// <summary>The stream of each event that may appear.</summary>
@@ -64,6 +67,7 @@ internal sealed class StreamLifeModel(StreamWorld world)
 
     public void NoteResent(LifeLetter letter)
     {
+        if (_republished.Contains((letter.Letter.Queue, letter.Letter.Id))) return;
         _lettered.Add((letter.Subscriber, letter.Number));
         _owed.TryAdd((letter.Subscriber, letter.Number), 1);
     }
@@ -71,6 +75,7 @@ internal sealed class StreamLifeModel(StreamWorld world)
     /// <summary>The stream's implicit subscriber must get the event once more than it had.</summary>
     public void NoteRepublished(LifeLetter letter, int had)
     {
+        _republished.Add((letter.Letter.Queue, letter.Letter.Id));
         _owed.Remove((letter.Subscriber, letter.Number));
         _owed[(letter.Stream, letter.Number)] = had + 1;
     }

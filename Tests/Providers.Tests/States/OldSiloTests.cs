@@ -35,10 +35,14 @@ public sealed class OldSiloTests : IAsyncLifetime
         Assert.Equal(1, versions.FindLowestLevel());
 
         var store = old.ServiceProvider.GetRequiredService<IKeyValueStore>();
-        Exception?[] failures = await Task.WhenAll(Record.ExceptionAsync(() => store.ReadAsync(OldKey("a"))),
-            Record.ExceptionAsync(() => store.PutAsync(OldKey("a"), "stray"u8.ToArray())));
-        Assert.All(failures, failure => Assert.IsAssignableFrom<KeyValueException>(failure));
-        Assert.Contains(failures, failure => failure!.Message.Contains("older than the cluster's formats"));
+        // A call that ends before the first refusal arrives fails without the reason.
+        await Wait.UntilAsync(async () =>
+        {
+            Exception?[] failures = await Task.WhenAll(Record.ExceptionAsync(() => store.ReadAsync(OldKey("a"))),
+                Record.ExceptionAsync(() => store.PutAsync(OldKey("a"), "stray"u8.ToArray())));
+            Assert.All(failures, failure => Assert.IsAssignableFrom<KeyValueException>(failure));
+            return failures.Any(failure => failure!.Message.Contains("older than the cluster's formats"));
+        });
         Assert.Null(await Store.GetAsync(OldKey("a")));
         await _cluster.KillSiloAsync(old);
     }

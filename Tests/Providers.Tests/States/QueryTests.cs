@@ -159,7 +159,8 @@ public sealed class QueryTests(QueryCluster fixture) : IClassFixture<QueryCluste
     /// <summary>After the first page, the first state moves to the end and the last one to the start.</summary>
     private async Task<List<StoredState<Ticket>>> QueryWhileAsync(Func<Task> also)
     {
-        await Task.WhenAll(Enumerable.Range(1, Many - 1).Select(n => Grain(n).Write(new(_desk, n))));
+        foreach (int[] some in Enumerable.Range(1, Many - 1).Chunk(100))
+            await Task.WhenAll(some.Select(n => Grain(n).Write(new(_desk, n))));
         await WriteAsync(0, due: 0);
         List<StoredState<Ticket>> found = [];
         await foreach (StoredState<Ticket> state in Due.FindAllAsync(_desk))

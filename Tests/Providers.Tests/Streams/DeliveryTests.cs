@@ -71,8 +71,7 @@ public sealed class DeliveryTests(SharedCluster cluster)
         IAsyncStream<int> stream = cluster.NewStream<int>(SharedCluster.Filtered);
         Recorder<int> even = new(), thirds = new();
         await stream.SubscribeAsync(even, token: null, filterData: "..");
-        await stream.OnNextAsync(1);
-        await Task.WhenAll(Enumerable.Range(2, 19).Select(number => stream.OnNextAsync(number)));
+        await stream.PublishAsync(1, 20);
         Assert.Equal(Enumerable.Range(1, 10).Select(n => 2 * n), await even.NextAsync(10));
         await stream.SubscribeAsync(thirds, StreamSubscriptionStartPosition.EarliestAvailable, filterData: "...");
         Assert.Equal([3, 6, 9, 12, 15, 18], await thirds.NextAsync(6));

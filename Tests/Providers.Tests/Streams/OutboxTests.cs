@@ -121,9 +121,6 @@ public sealed class OutboxTests(SharedCluster cluster)
         (IStagingGrain grain, Recorder<int> recorder) = await StartAsync();
         IAsyncStream<int> stream =
             cluster.Client.GetStreamProvider(SharedCluster.Streams).GetStream<int>("plain", grain.GetPrimaryKey());
-        await RaftTestCluster.WaitAsync("every silo knows the cluster's formats", async () =>
-            (await Task.WhenAll(cluster.Cluster.Silos.Select(silo => ((KvClient)silo.ServiceProvider.GetStore())
-                .CanCatchUpAsync(default).AsTask()))).All(knows => knows));
         for (int i = 0; i < 40; i += 2)
         {
             await grain.Run($"{i} write");
@@ -148,6 +145,10 @@ public sealed class OutboxTests(SharedCluster cluster)
 
     private async Task<(IStagingGrain, Recorder<int>)> StartAsync()
     {
+        // Until then events go through the outbox, which keeps only the order within one state.
+        await RaftTestCluster.WaitAsync("every silo knows the cluster's formats", async () =>
+            (await Task.WhenAll(cluster.Cluster.Silos.Select(silo => ((KvClient)silo.ServiceProvider.GetStore())
+                .CanCatchUpAsync(default).AsTask()))).All(knows => knows));
         IAsyncStream<int> stream = cluster.NewStream<int>();
         var recorder = new Recorder<int>();
         await stream.SubscribeAsync(recorder);
