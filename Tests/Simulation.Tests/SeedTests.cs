@@ -52,6 +52,12 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
         SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 3, Groups = 1 }, output);
 
+    [Theory]
+    [InlineData(251)]
+    [InlineData(252)]
+    public void No_violation_with_late_followers(ulong seed) =>
+        SeedRun.RequireOk(Shorter with { Seed = seed, Storage = SimulatedStorage.Disks, LateFollowers = true }, output);
+
     [Fact]
     public void No_violation_with_grain_states() => RunUntilSeen(Short with { States = true }, [.. StateClients.AllWork]);
 
@@ -91,7 +97,8 @@ public class FreshSeedTests(ITestOutputHelper output)
         ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
         output.WriteLine($"fresh seed {seed} (run {number})");
         var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
-        SeedRun.RequireOk(new SimulationOptions { Seed = seed, Duration = duration, States = states }, output);
+        SeedRun.RequireOk(
+            new SimulationOptions { Seed = seed, Duration = duration, States = states, LateFollowers = number % 2 == 0 }, output);
     }
 }
 

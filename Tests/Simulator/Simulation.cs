@@ -54,6 +54,7 @@ public sealed class Simulation
             Nodes = options.Nodes,
             Groups = options.Groups,
             RandomOrder = true,
+            LateFollowers = options.LateFollowers && options.StorageUsed == SimulatedStorage.Disks,
             Faults = faults,
             Limits = options.States ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
             LogSegmentBytes = 64 << 10,

@@ -47,6 +47,9 @@ public sealed record StoreClusterOptions
     /// <summary>Runs tasks in an order drawn from the seed instead of oldest first.</summary>
     public bool RandomOrder { get; init; }
 
+    /// <summary>Whether entries wait for the followers that the majority does not need, as on silos.</summary>
+    public bool LateFollowers { get; init; }
+
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>A deliberate bug for every node. Default none.</summary>
@@ -310,6 +313,7 @@ public sealed partial class StoreCluster : IStoreConnection
                 Groups = _options.Groups,
                 Limits = _options.Limits,
                 Replica = _options.Replica,
+                LateFollowerDelay = _options.LateFollowers ? PromptFollowers.UsualDelay : null,
                 Controller = _options.Controller,
                 LogSegmentBytes = _options.LogSegmentBytes,
                 Time = life.Clock,

@@ -4,7 +4,8 @@ namespace Orleans.Raft.KeyValue;
 /// A node's knowledge of its cluster. This class stores the list of members durably, and keeps the network links in
 /// sync with that list. The range map, and whether this node was removed, are kept in memory only. Thread-safe.
 /// </summary>
-internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, INetwork network, Lock nodeLock)
+internal sealed class ClusterRecord(
+    StoreNode node, StoreNodeOptions options, ClusterFormation formation, INetwork network, Lock nodeLock)
 {
     private volatile FormationRecord? _record;
     private volatile NodeDirectory? _directory;
@@ -48,7 +49,10 @@ internal sealed class ClusterRecord(StoreNode node, ClusterFormation formation, 
     {
         var directory = new NodeDirectory(record.Members);
         var self = new FormationNode(node.Name, node.Storage.StoreId);
-        Links = new PeerLinks(record.Cluster, self, network, directory, node.Logger);
+        Links = new PeerLinks(record.Cluster, self, network, directory, node.Logger)
+        {
+            Delay = options.LateFollowerDelay is { } delay ? new SendDelay(delay, options.Time, options.Scheduler) : null,
+        };
         UseRecord(record, directory);
     }
 

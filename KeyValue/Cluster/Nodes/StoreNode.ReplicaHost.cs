@@ -51,7 +51,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     StoreLimits IReplicaHost.LimitsOf(GroupId group) => LimitsOf(group);
 
-    void IReplicaHost.Send(NodeName to, in MessageAddress address, RaftMessage message) => Send(to, address, message);
+    void IReplicaHost.Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait) =>
+        Send(to, address, message, mayWait);
 
     void IReplicaHost.FlushLinks() => FlushLinks();
 

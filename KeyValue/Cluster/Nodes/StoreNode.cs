@@ -37,7 +37,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         Folders.Refused += StopReplicas;
         _formation = new ClusterFormation(options.Name, plan, options.Joins, options.JoinsIfFormed, storage,
             network, _random.NextGuid, this, Folders, options.Logger);
-        _cluster = new ClusterRecord(this, _formation, network, _lock);
+        _cluster = new ClusterRecord(this, options, _formation, network, _lock);
         _replicas = new OwnReplicas(this, options, _cluster, _lock);
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
@@ -304,9 +304,9 @@ public sealed partial class StoreNode : IAsyncDisposable
         await Storage.DisposeAsync();
     }
 
-    internal void Send(NodeName to, in MessageAddress address, RaftMessage message)
+    internal void Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false)
     {
-        if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message);
+        if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message, mayWait);
     }
 
     internal void FlushLinks() => _cluster.Links!.FlushSoon(_options.Scheduler);

@@ -65,7 +65,8 @@ internal interface IReplicaHost
     /// <summary>Whether space is so short that the node starts snapshots itself, one at a time.</summary>
     bool SchedulesSnapshots { get; }
 
-    void Send(NodeName to, in MessageAddress address, RaftMessage message);
+    /// <param name="mayWait">Whether the message may be sent a few milliseconds later, with others.</param>
+    void Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false);
 
     /// <summary>Sends the messages that a turn has queued.</summary>
     void FlushLinks();

@@ -26,7 +26,8 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
     public long Dropped => Interlocked.Read(ref _dropped);
 
     /// <summary>Adds a message to the next frame.</summary>
-    public void Append(in MessageAddress address, RaftMessage message)
+    /// <returns>The length of that frame.</returns>
+    public int Append(in MessageAddress address, RaftMessage message)
     {
         lock (_lock)
         {
@@ -34,11 +35,12 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
             if (_pending.Length < maxPendingBytes)
             {
                 _pending.Append(address, message);
-                return;
+                return _pending.Length;
             }
         }
         long dropped = Interlocked.Increment(ref _dropped);
         if (dropped % 1000 == 1) LinkLog.Dropped(logger, peer, dropped, maxPendingBytes);
+        return maxPendingBytes;
     }
 
     /// <summary>Sends the gathered messages. If a frame is still in flight, they are sent when it completes.</summary>

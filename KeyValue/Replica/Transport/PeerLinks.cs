@@ -13,11 +13,21 @@ internal sealed class PeerLinks(
     private const int MaxPendingBytes = 64 << 20;
     private const int MaxPendingSnapshotBytes = 4 << 20;
 
+    /// <summary>A frame of this size gains nothing by waiting for more messages.</summary>
+    private const int MostDelayedBytes = 128 << 10;
+
     // Never modified in place, only replaced.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
 
     private volatile bool _hasUnsent;
     private bool _flushIsScheduled;
+
+    // Set while the timer runs. Only the thread that has set it touches the timer.
+    private bool _isDelaying;
+    private ITimer? _timer;
+
+    /// <summary>Null if every message is sent at once.</summary>
+    public SendDelay? Delay { get; init; }
 
     /// <summary>Updates the links to match a directory. Links to nodes that remain are kept.</summary>
     public void Update(NodeDirectory nodes) =>
@@ -27,11 +37,19 @@ internal sealed class PeerLinks(
     public long Appended => _peers.All.Sum(peer => peer.Messages.Appended + peer.Snapshots.Appended);
 
     /// <summary>Adds a message to the next frame, or drops it if the node has left the cluster.</summary>
-    public void Append(NodeName to, in MessageAddress address, RaftMessage message)
+    /// <param name="mayWait">Whether the message may wait for the next one that must not, at most for <see cref="Delay"/>.
+    /// </param>
+    public void Append(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false)
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
-        (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
-        _hasUnsent = true;
+        int pendingBytes = (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
+        if (!mayWait || pendingBytes > MostDelayedBytes || Delay is null) MakeDue(peer);
+        else if (!Interlocked.Exchange(ref _isDelaying, true))
+        {
+            _timer ??= Delay.Time.CreateTimer(
+                static links => ((PeerLinks)links!).EndDelay(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer.Change(Delay.Length, Timeout.InfiniteTimeSpan);
+        }
     }
 
     /// <summary>
@@ -51,12 +69,31 @@ internal sealed class PeerLinks(
         Interlocked.Exchange(ref _flushIsScheduled, false);
         foreach (Peer peer in _peers.All)
         {
+            if (!Interlocked.Exchange(ref peer.IsDue, false)) continue;
             peer.Messages.Flush();
             peer.Snapshots.Flush();
         }
     }
 
-    private sealed record Peer(StoreId Store, PeerLink Messages, PeerLink Snapshots);
+    private void MakeDue(Peer peer)
+    {
+        Volatile.Write(ref peer.IsDue, true);
+        _hasUnsent = true;
+    }
+
+    private void EndDelay()
+    {
+        // Clear the flag first, so that a message that arrives too late for this flush starts the timer again.
+        Interlocked.Exchange(ref _isDelaying, false);
+        foreach (Peer peer in _peers.All) MakeDue(peer);
+        FlushSoon(Delay!.Scheduler);
+    }
+
+    private sealed record Peer(StoreId Store, PeerLink Messages, PeerLink Snapshots)
+    {
+        /// <summary>Whether the links have a message that must not wait.</summary>
+        public bool IsDue;
+    }
 
     private sealed class Peers
     {
@@ -83,3 +120,6 @@ internal sealed class PeerLinks(
         public Peer[] All { get; }
     }
 }
+
+/// <summary>How long a message that may wait does so at most, and where it is sent then.</summary>
+internal sealed record SendDelay(TimeSpan Length, TimeProvider Time, TaskScheduler Scheduler);

@@ -21,6 +21,10 @@ public sealed record SimulationOptions
     /// <summary>Whether producers, grains with staged events, queues' readers and subscribers run. Default false.</summary>
     public bool Streams { get; init; }
 
+    /// <summary>Whether leaders let entries wait for the followers that their majority does not need, as silos with disks
+    /// do. Default false.</summary>
+    public bool LateFollowers { get; init; }
+
     /// <summary>Whether an application takes the place of most calls of the store's own clients.</summary>
     internal bool HasApplication => States || Streams;
 
@@ -73,6 +77,7 @@ public sealed record SimulationOptions
             if (Engine is { } engine) arguments += $" --engine {engine.ToString().ToLowerInvariant()}";
             if (States) arguments += " --states";
             if (Streams) arguments += " --streams";
+            if (LateFollowers) arguments += " --late-followers";
             if (Bug is { } bug) arguments += $" --bug {bug}";
             return Keep is null ? arguments : $"{arguments} --keep {(Keep.Count == 0 ? "none"
                 : string.Join(',', Keep.Order()))}";

@@ -73,6 +73,8 @@ public sealed partial class Replica
     {
         if (!_members.TakesFrom(from, sender, message) || AwaitsBase || Snapshots.TryHandle(from, message)) return;
         if (message is ReadIndexRequest) Silence.NoteAsked();
+        if (message is AppendEntriesReply reply && reply.Term == Core.Term)
+            _members.Prompt.NoteAcknowledged(from, reply.MatchIndex, Core.Configuration);
         if (message is ReplicaDigest digest) Maintenance.Digests.OnDigest(from, digest);
         else Core.Step(from, message, Now);
     }
@@ -129,7 +131,9 @@ public sealed partial class Replica
     {
         if (Faults.Has(FaultPoint.MessagesWaitForEngine) && UnsavedBytes is not null && Snapshots.Taking.IsUnderWay)
             return;
-        if (_members.AddressOf(to) is { } node) Host.Send(node, new MessageAddress(Group, Id, to), message);
+        if (_members.AddressOf(to) is not { } node) return;
+        Host.Send(node, new MessageAddress(Group, Id, to), message,
+            mayWait: message is AppendEntries append && _members.Prompt.MayWait(to, append, Core.Configuration));
     }
 
     internal void Leave(string why)
@@ -231,6 +235,7 @@ public sealed partial class Replica
         // Read the role again, because applying may have changed it.
         Leadership now = SeenNow;
         if (now.Role == Role.Leader) _duties.Clock.Restart();
+        _members.Prompt.Clear();
         _counters.CountElection(_lastSeen, now);
         // An idle group costs more while it waits to fall silent than its election did.
         if (!Host.Elections.IsCrowded) Silence.NoteAsked();
