@@ -38,7 +38,7 @@ public sealed partial class FloorPictureTests
         Assert.Empty(Picture.Except(nested));
     }
 
-    [GeneratedRegex(@"^(\d \w+) +\|(.*)\|$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^(\d \w+) +\|(.*\|(?:\n +\|.*\|)*)$", RegexOptions.Multiline)]
     private static partial Regex Floor();
 
     [GeneratedRegex(@"[A-Z][\w.]+")]

@@ -57,9 +57,9 @@ public sealed partial class ReferencePageTests
             return node.FirstAncestorOrSelf<VariableDeclaratorSyntax>()?.Identifier.Text is "ErrorCode" or "code";
         SymbolInfo called = ProductCode.Compilation.GetSemanticModel(node.SyntaxTree).GetSymbolInfo(list.Parent!);
         // A call has only candidates if one of its arguments has a type from another package.
-        return called.CandidateSymbols.Append(called.Symbol).OfType<IMethodSymbol>().Any(method => "code" ==
+        return called.CandidateSymbols.Append(called.Symbol).OfType<IMethodSymbol>().Any(method =>
             (argument.NameColon?.Name.Identifier.Text
-                ?? method.Parameters.ElementAtOrDefault(list.Arguments.IndexOf(argument))?.Name));
+                ?? method.Parameters.ElementAtOrDefault(list.Arguments.IndexOf(argument))?.Name) is "code" or "Code");
     }
 
     [GeneratedRegex("^[A-Z][A-Za-z]+$")]
