@@ -26,7 +26,7 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
     public long Dropped => Interlocked.Read(ref _dropped);
 
     /// <summary>Adds a message to the next frame.</summary>
-    /// <returns>The length of that frame.</returns>
+    /// <returns>The length of that frame, or its limit if the message was dropped.</returns>
     public int Append(in MessageAddress address, RaftMessage message)
     {
         lock (_lock)

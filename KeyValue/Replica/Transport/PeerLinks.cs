@@ -14,7 +14,7 @@ internal sealed class PeerLinks(
     private const int MaxPendingSnapshotBytes = 4 << 20;
 
     /// <summary>A frame of this size gains nothing by waiting for more messages.</summary>
-    private const int MostDelayedBytes = 128 << 10;
+    private const int MaxDelayedBytes = 128 << 10;
 
     // Never modified in place, only replaced.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
@@ -43,7 +43,7 @@ internal sealed class PeerLinks(
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
         int pendingBytes = (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
-        if (!mayWait || pendingBytes > MostDelayedBytes || Delay is null) MakeDue(peer);
+        if (!mayWait || pendingBytes > MaxDelayedBytes || Delay is null) MakeDue(peer);
         else if (!Interlocked.Exchange(ref _isDelaying, true))
         {
             _timer ??= Delay.Time.CreateTimer(
@@ -121,5 +121,5 @@ internal sealed class PeerLinks(
     }
 }
 
-/// <summary>How long a message that may wait does so at most, and where it is sent then.</summary>
+/// <summary>How long a message that may wait does so at most, and the scheduler that then sends it.</summary>
 internal sealed record SendDelay(TimeSpan Length, TimeProvider Time, TaskScheduler Scheduler);

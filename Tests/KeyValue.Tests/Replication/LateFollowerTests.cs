@@ -49,6 +49,14 @@ public class LateFollowerTests
     }
 
     [Fact]
+    public void Only_one_write_waits_when_the_disk_of_the_leader_slows_down()
+    {
+        MakeOneFaster();
+        _cluster.Disks[_cluster.Leader()].SlowDown(_cluster.Time, Seconds(0.05), Seconds(0.05));
+        Assert.All(Write(100)[1..], took => Assert.True(took < PromptFollowers.UsualDelay, $"{took}"));
+    }
+
+    [Fact]
     public void A_follower_that_becomes_the_faster_one_is_found()
     {
         (NodeName fast, NodeName slow) = MakeOneFaster();

@@ -10,8 +10,11 @@ namespace Orleans.Raft.KeyValue;
 /// <remarks>Raft allows any message to be delayed, so no choice made here can harm safety.</remarks>
 internal sealed class PromptFollowers
 {
-    /// <summary>One append in this many goes to all followers at once, so that the fastest ones can show it.</summary>
-    internal const int RacePeriod = 32;
+    /// <summary>
+    /// One append in this many goes to all followers at once, so that the leader notices one that has become faster. It is
+    /// less than <see cref="RaftOptions.MaxInFlightAppends"/>, so waiting appends do not hold back later ones.
+    /// </summary>
+    internal const int RacePeriod = 12;
 
     /// <summary>How long a silo lets entries wait. The system's timers can add as much again.</summary>
     internal static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(5);
@@ -23,11 +26,12 @@ internal sealed class PromptFollowers
 
     public void Clear() => _ranking.Clear();
 
-    /// <summary>Learners are not ranked, so their entries never wait.</summary>
-    public void NoteAcknowledged(ReplicaId follower, LogIndex match, Configuration members)
+    /// <summary>The leader is ranked too, by its own flushes, because a majority can do without a slow one. Learners are
+    /// not ranked, so their entries never wait.</summary>
+    public void NoteAcknowledged(ReplicaId voter, LogIndex match, Configuration members)
     {
-        if (!members.IsVoter(follower)) return;
-        int place = PlaceOf(follower);
+        if (!members.IsVoter(voter)) return;
+        int place = PlaceOf(voter);
         if (place < 0)
         {
             place = _ranking.Count;
@@ -35,7 +39,7 @@ internal sealed class PromptFollowers
         }
         else if (match <= _ranking[place].Match) return;
         for (; place > 0 && _ranking[place - 1].Match < match; place--) _ranking[place] = _ranking[place - 1];
-        _ranking[place] = (follower, match);
+        _ranking[place] = (voter, match);
     }
 
     /// <summary>Whether an append may wait. Call this once for each that is sent.</summary>
@@ -43,13 +47,13 @@ internal sealed class PromptFollowers
     {
         if (append.Previous.Index > _lastSent) _appends++;
         _lastSent = append.Previous.Index;
-        return !members.IsJoint && _appends % RacePeriod != 0 && PlaceOf(follower) >= members.Voters.Count / 2;
+        return !members.IsJoint && _appends % RacePeriod != 0 && PlaceOf(follower) > members.Voters.Count / 2;
     }
 
-    private int PlaceOf(ReplicaId follower)
+    private int PlaceOf(ReplicaId voter)
     {
         for (int place = 0; place < _ranking.Count; place++)
-            if (_ranking[place].Id == follower) return place;
+            if (_ranking[place].Id == voter) return place;
         return -1;
     }
 }

@@ -79,7 +79,11 @@ public sealed partial class Replica
         else Core.Step(from, message, Now);
     }
 
-    internal void OnPersisted(ulong number) => Core.PersistCompleted(number, Now);
+    internal void OnPersisted(ulong number)
+    {
+        Core.PersistCompleted(number, Now);
+        if (Core.Role == Role.Leader) _members.Prompt.NoteAcknowledged(Id, Core.DurableIndex, Core.Configuration);
+    }
 
     internal void OnNodeChanged()
     {
