@@ -31,8 +31,9 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
             "that holds the store admits it. To begin with an empty store, empty the directories of all silos"
         : options.JoinsAs(store.Name) ? $"{store.Name} waits until a silo that holds the store admits it. If there " +
             "is no store yet, name the silos that form it in OrleansRaft:Nodes"
-        : $"{store.Name} is not part of a formed cluster yet: it waits for {string.Join(", ", store.WaitingFor)} " +
-            "to form the cluster";
+        : $"{store.Name} is not part of a formed cluster yet: " + (store.WaitingFor is { Count: > 0 } nodes
+            ? $"it waits for {string.Join(", ", nodes)} to form the cluster"
+            : "all nodes have answered, and it waits for the cluster's record");
 
     /// <exception cref="FormationException">The node is refused.</exception>
     public async Task EnterAsync(StoreNode store, CancellationToken cancellationToken)
