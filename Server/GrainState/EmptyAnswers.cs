@@ -33,6 +33,7 @@ internal sealed class EmptyAnswers(SiloStates states, IServiceProvider services)
     public async Task RequireStoredHereAsync(Type stateClass, CancellationToken token)
     {
         IEnumerable<DeclaredState> declared = Declared[stateClass];
+        foreach (DeclaredState state in declared) await states.Moves.RequireReadableAsync(state.Provider, token);
         if (!declared.Any() || declared.Any(state => states.OptionsOf(KindOf(state)) is not null)) return;
         // A grain may also make such a state itself, and another silo may have other grains.
         if ((await states.Classes.KindsOfAsync(stateClass, token)).Length > 0) return;

@@ -69,6 +69,9 @@ internal sealed class SiloStates(
             ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
             : null;
 
+    /// <summary>The name of the kind's grain storage, which this silo must have.</summary>
+    public string StorageOf(StateKind kind) => services.GetRequiredKeyedService<GrainStorageName>(kind.Provider).Name;
+
     /// <summary>Null unless this silo takes part in a move of the kind's storage.</summary>
     public IMovingStorage? MoveOf(StateKind kind) =>
         services.GetKeyedService<GrainStorageName>(kind.Provider) is { } storage
@@ -82,7 +85,7 @@ internal sealed class SiloStates(
     /// <summary>Whether a state that expires, or is cleared, must leave an empty row.</summary>
     public async ValueTask<bool> KeepsRowsAsync(StateKind kind, CancellationToken token)
     {
-        await Moves.RequireNoneAsync(services.GetRequiredKeyedService<GrainStorageName>(kind.Provider).Name, token);
+        await Moves.RequireFinishedAsync(StorageOf(kind), token);
         return !OptionsOf(kind)!.DeleteStateOnClear || await KeptOf(kind).HasAnyAsync(token);
     }
 
@@ -140,7 +143,7 @@ internal sealed class SiloStates(
 
     public async ValueTask<bool> HaveArrivedAsync(CancellationToken token)
     {
-        foreach (string storage in Storages) await Moves.RequireNoneAsync(storage, token);
+        foreach (string storage in Storages) await Moves.RequireFinishedAsync(storage, token);
         foreach (IArrivingStates source in arriving)
             if (!await source.HaveArrivedAsync(token)) return false;
         return true;

@@ -22,6 +22,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
     public async Task<StatePage<T>?> ListAsync<T>(StateKind kind, string? after, CancellationToken token)
     {
         if (states.OptionsOf(kind) is null) return null;
+        await states.Moves.RequireReadableAsync(states.StorageOf(kind), token);
         byte[]? start = after is null ? null : [.. ProviderKeys.Encode(kind.Prefix), .. IndexEntries.ParsePlace(after)];
         StatePage<T> page = await ReadListAsync<T>(kind, start, token);
         if (after is null && page is { States: [], Next: null }) await _empty.RequireDeclaredAsync(kind, token);

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 /// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
-/// <param name="others">Null outside a silo.</param>
+/// <param name="others">Null if the application has registered a store of its own.</param>
 internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
 {
     private readonly ConcurrentDictionary<string, bool> _finished = [];
@@ -19,7 +19,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
     public async Task RequireReadableAsync(string storage, CancellationToken token)
     {
         if (IsReadable(storage)) return;
-        await RequireNoneAsync(storage, token);
+        await RequireFinishedAsync(storage, token);
         if (others is not null && LacksMove(storage) && await others.LeavesBehindAsync(storage, token))
         {
             throw new InvalidOperationException($"The states of the grain storage '{storage}' are in another provider, and "
@@ -30,7 +30,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
     }
 
     /// <summary>Refuses a storage whose move has begun and not finished.</summary>
-    public async Task RequireNoneAsync(string storage, CancellationToken token)
+    public async Task RequireFinishedAsync(string storage, CancellationToken token)
     {
         if (_finished.ContainsKey(storage)) return;
         if (LacksMove(storage) && await states.Rows.Store.GetAsync(AnyKindOf(storage).Move.Stage, default, token)

@@ -37,7 +37,6 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
-        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, MovedSubscriptionsCheck>());
         return builder.Services.AddJob<ChunkSweeper>();
     }
 

@@ -9,17 +9,18 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Keeps a silo from using another provider whose data has begun to move into the store, and from using the store for
-/// reminders that have not moved. Also records which providers have their data elsewhere.
+/// reminders or subscriptions that have not moved. Also records which providers have their data elsewhere.
 /// </summary>
 internal sealed partial class OtherProviderGuard(
-    IServiceProvider services, OtherProviders others, ILogger<OtherProviderGuard> logger)
+    IServiceProvider services, OtherProviders others, SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger)
     : Job("other-providers", TimeSpan.FromSeconds(1))
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
     private volatile bool _isChecked;
 
-    public override bool IsNeeded => others.HasOwnReminders || Others.Any() || others.BeginningEmpty is not [];
+    public override bool IsNeeded =>
+        others.HasOwnReminders || subscriptions.MayLackOne || Others.Any() || others.BeginningEmpty is not [];
 
     private IEnumerable<string> Others => others.HasReminders ? [.. others.Storages, ElsewhereRow.Reminders] : others.Storages;
 
@@ -65,18 +66,29 @@ internal sealed partial class OtherProviderGuard(
 
     private async Task<string?> FindRefusalAsync(CancellationToken token)
     {
-        if (others.HasOwnReminders && await others.LeavesBehindAsync(ElsewhereRow.Reminders, token))
-        {
-            return "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the "
-                + "silos with that provider, and add MoveIntoOrleansRaft() after it. "
-                + OtherProviders.HowToBeginEmpty(ElsewhereRow.Reminders);
-        }
+        if ((await FindMissingRemindersAsync(token) ?? await subscriptions.FindRefusalAsync(token)) is { } missing) return missing;
         foreach (string name in others.Storages)
         {
             if (await RefuseAsync(name, RowsOf(name).Keys.MovesStates, $"states of the grain storage '{name}'", token)
                 is { } refusal) return refusal;
         }
         return others.HasReminders ? await RefuseAsync(Default, RowsOf(Default).Keys.MovesReminders, "reminders", token) : null;
+    }
+
+    private async Task<string?> FindMissingRemindersAsync(CancellationToken token)
+    {
+        if (!others.HasOwnReminders) return null;
+        MoveRows move = RowsOf(Default);
+        if (await move.HasAsync(move.Keys.MovesReminders, token) && await move.ReadStageAsync(token) != MoveStage.Finished)
+        {
+            return "The move of the reminders into the store has not finished, so some may be missing. Start the silos with "
+                + "the old provider and MoveIntoOrleansRaft again, and finish it.";
+        }
+        return await others.LeavesBehindAsync(ElsewhereRow.Reminders, token)
+            ? "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
+                + "with that provider, and add MoveIntoOrleansRaft() after it. "
+                + OtherProviders.HowToBeginEmpty(ElsewhereRow.Reminders)
+            : null;
     }
 
     private async Task<string?> RefuseAsync(string name, byte[] part, string what, CancellationToken token)

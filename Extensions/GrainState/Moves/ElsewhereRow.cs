@@ -24,24 +24,24 @@ internal readonly record struct ElsewhereRow(string Service, string Name)
         .Select(row => ProviderKeys.Describe(row.Key).Split('/') is [_, _, var service, var name]
             ? new ElsewhereRow(service, name)
             : throw RowFormat.Unreadable(row.Key))
-        .Where(async (row, token) => !await row.IsOutdatedAsync(store, token));
+        .Where(async (row, token) => !await row.HasMoveAsync(store, token));
 
+    /// <summary>Writes nothing if the data has a move, or if the application already keeps such data in the store.</summary>
     public async Task WriteAsync(IKeyValueStore store, CancellationToken token)
     {
-        if (await store.GetAsync(Key, default, token) is null && !await IsOutdatedAsync(store, token))
-            await store.PutAsync(Key, "1"u8.ToArray(), cancellationToken: token);
+        if (await store.GetAsync(Key, default, token) is null && !await HasMoveAsync(store, token)
+            && !await HasDataAsync(store, token)) await store.PutAsync(Key, "1"u8.ToArray(), cancellationToken: token);
     }
 
     /// <summary>Whether another provider has the data, and no move brings it.</summary>
     public async Task<bool> IsUnmovedAsync(IKeyValueStore store, CancellationToken token) =>
-        await store.GetAsync(Key, default, token) is not null && !await IsOutdatedAsync(store, token);
+        await store.GetAsync(Key, default, token) is not null && !await HasMoveAsync(store, token);
 
-    /// <summary>Whether the data has a move, which tells more, or the application already keeps it in the store.</summary>
-    private async Task<bool> IsOutdatedAsync(IKeyValueStore store, CancellationToken token) => Name == Reminders
-        ? await store.GetAsync(new MoveKeys(Service, "Default").MovesReminders, default, token) is not null
-            || await store.ScanAsync(KeyRange.Prefix($"{ProviderKeys.Root}reminders/{Service}/"), new(Limit: 1), token)
-                .AnyAsync(token)
-        : await store.GetAsync(new MoveKeys(Service, Name).MovesStates, default, token) is not null
-            || await new StateBrowser(store).ListAsync(new StateFilter(Service, Name), keysOnly: true, token: token)
-                .AnyAsync(token);
+    private async Task<bool> HasMoveAsync(IKeyValueStore store, CancellationToken token) => await store.GetAsync(
+        Name == Reminders ? new MoveKeys(Service, "Default").MovesReminders : new MoveKeys(Service, Name).MovesStates,
+        default, token) is not null;
+
+    private ValueTask<bool> HasDataAsync(IKeyValueStore store, CancellationToken token) => Name == Reminders
+        ? store.ScanAsync(KeyRange.Prefix($"{ProviderKeys.Root}reminders/{Service}/"), new(Limit: 1), token).AnyAsync(token)
+        : new StateBrowser(store).ListAsync(new StateFilter(Service, Name), keysOnly: true, token: token).AnyAsync(token);
 }

@@ -66,6 +66,9 @@ public sealed class MissingMoveTests
         await cluster.DeployAsync(BeginEmpty("Other"));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => Note(1).Read());
         Assert.Contains("add 'Default' to the setting OrleansRaft:BeginEmpty", $"{refusal}");
+        SiloStates states = cluster.Silo.GetRequiredService<SiloStates>();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => new StateQueries(states, cluster.Silo)
+            .ListAsync<string>(states.KindOf("Default", Note(1).GetGrainId().Type, "state"), after: null, default));
 
         await DeployAndRecordAsync(cluster, BeginEmpty("Other, Default"));
         Assert.Null(await Note(1).Read());
@@ -91,6 +94,16 @@ public sealed class MissingMoveTests
     [RedisFact]
     public async Task A_silo_does_not_start_with_reminders_that_have_not_moved() =>
         Assert.Contains("add 'reminder-table' to the setting", $"{await ReplaceRemindersAsync(_ => { })}");
+
+    [RedisFact]
+    public async Task A_silo_does_not_start_with_reminders_whose_move_has_not_finished()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync((Action<ISiloBuilder>)other.AddRemindersTo + (silo => silo.MoveIntoOrleansRaft()));
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync(_ => { }));
+        Assert.Contains("The move of the reminders into the store has not finished", $"{refusal}");
+    }
 
     [RedisFact]
     public async Task A_silo_starts_without_reminders_that_may_stay_behind() =>

@@ -98,7 +98,8 @@ public sealed class MoveTests
         await User("cold").Write(new() { Age = 7 });
         await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
 
-        await DeployAsync();
+        // With the store's reminders, the silo would not even start.
+        await DeployAsync(silo => silo.UseInMemoryReminderService());
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => User("cold").Read());
         Assert.Contains("has not finished", $"{refusal}");
 
