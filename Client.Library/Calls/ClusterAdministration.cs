@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -72,9 +73,16 @@ internal sealed class ClusterAdministration(
         return silo.Node is { } node
             ? new NodeView(name,
                 new NodeStatus(name, IsUp: true, node.LogBytes, node.Snapshots, node.MemoryBytes, node.Problem,
-                    silo.Host) { Health = ToHealth(node) },
+                    silo.Host) { Health = ToHealth(node), Events = silo.Events?.Select(ToEvent).ToArray() },
                 [.. silo.Peers.Select(p => ToView(name, p))])
             : new NodeView(name, new NodeStatus(name, IsUp: false, 0, 0, 0, Silo: silo.Host));
+    }
+
+    private static NodeEvent ToEvent(string sent)
+    {
+        string[] lines = sent.Split('\n', 4);
+        return new NodeEvent(new DateTimeOffset(long.Parse(lines[0], CultureInfo.InvariantCulture), TimeSpan.Zero),
+            new NodeName(lines[1]), lines[2] == "down", lines[3]);
     }
 
     private static NodeHealth ToHealth(NodeStatusMessage node) => new(node.Version ?? "")

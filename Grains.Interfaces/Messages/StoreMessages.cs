@@ -74,6 +74,13 @@ public sealed record SiloViewMessage(
     /// <summary>Whether a node that does not serve yet has the data of a store. False before version 0.3.0.</summary>
     [Id(4)]
     public bool HasStore { get; init; }
+
+    /// <summary>
+    /// The node's events; null before version 0.4.0. Each has four lines: the time in UTC ticks, the other node,
+    /// <c>down</c> or <c>back</c>, and the text. They are strings, so that every older version can skip them.
+    /// </summary>
+    [Id(5)]
+    internal string[]? Events { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

@@ -126,12 +126,16 @@ public sealed class SiloNode : IAsyncDisposable
     internal Task<int> HandOverAsync(TimeSpan limit, Func<NodeName, bool> leaves) =>
         _handOver.BeginAsync(FormedStore, limit, leaves);
 
-    internal SiloViewMessage View() => FormedStore is { } store
-        ? new(Name.Value, MessageConverter.ToMessage(store.GetStatus(), Options) with
+    internal SiloViewMessage View() => FormedStore is { } store && store.GetStatus() is var status
+        ? new(Name.Value, MessageConverter.ToMessage(status, Options) with
         {
             DirectLinks = [.. store.Directory.Nodes.Select(node => node.Name).Where(_network.IsLinked).Order()
                 .Select(node => node.Value)],
         }, Peers.DescribeAll(store))
+        {
+            Events = status.Events
+                ?.Select(one => $"{one.Time.UtcTicks}\n{one.Node}\n{(one.IsDown ? "down" : "back")}\n{one.Text}").ToArray(),
+        }
         : new SiloViewMessage(Name.Value, null, []) { HasStore = _store?.Storage.Formation is not null };
 
     /// <summary>

@@ -10,8 +10,11 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="takesReplicas">Whether a member may get further replicas.</param>
 internal sealed class ClusterStory(StoreNode node, ControllerOptions controller, ILogger logger,
-    NoticeBoard? notices, Func<NodeName, bool> takesReplicas, bool wasMember)
+    NoticeBoard? notices, Func<NodeName, bool> takesReplicas, bool wasMember, TimeProvider clock)
 {
+    /// <summary>Every status carries the events.</summary>
+    private const int MostEvents = 20;
+
     private readonly Lock _lock = new();
 
     // When this node first saw each member. A member cannot have been silent for longer than that.
@@ -20,6 +23,10 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
     private TimeSpan _lookAt;
     private bool _isDegraded;
     private volatile Redundancy _seen = Redundancy.Full;
+    private volatile NodeEvent[]? _events;
+
+    /// <inheritdoc cref="NodeStatus.Events"/>
+    public IReadOnlyList<NodeEvent>? Events => _events;
 
     /// <summary>What the last look found.</summary>
     public Redundancy Seen => _seen;
@@ -87,14 +94,20 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         foreach (NodeName member in _down.Keys.Except(down).ToArray())
         {
             _down.Remove(member, out Absence? ended);
-            StoryLog.IsBack(logger, member, Words(now - ended!.Since));
+            string time = Words(now - ended!.Since);
+            StoryLog.IsBack(logger, member, time);
+            AddEvent(member, isDown: false,
+                ended.IsInDoubt ? $"{node.Name} reaches {member} again after {time}." : $"{member} is back after {time}.");
         }
         foreach (NodeName member in down)
         {
             GroupDescriptor[] its = Array.FindAll(groups, group => Redundancy.Voters(group).Contains(member));
             if (!_down.TryGetValue(member, out Absence? absence))
             {
-                _down[member] = new Absence(now - SilenceOf(member, now), its.Length, IsRebuilt: false);
+                bool isInDoubt = 2 * down.Length >= _members.Count && !HasAnnouncedStop(member);
+                _down[member] = new Absence(now - SilenceOf(member, now), its.Length, IsRebuilt: false, isInDoubt);
+                AddEvent(member, isDown: true, isInDoubt ? $"{member} went down, or {node.Name} is cut off from it."
+                    : HasAnnouncedStop(member) ? $"{member} was shut down." : $"{member} went down.");
                 TellDown(member, its, down, groups.Length, now);
             }
             else if (!absence.IsRebuilt && its.Length < absence.Replicas)
@@ -104,6 +117,9 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
             }
         }
     }
+
+    private void AddEvent(NodeName member, bool isDown, string text) =>
+        _events = [.. (_events ?? []).TakeLast(MostEvents - 1), new NodeEvent(clock.GetUtcNow(), member, isDown, text)];
 
     private void TellDown(NodeName member, GroupDescriptor[] its, NodeName[] down, int groups, TimeSpan now)
     {
@@ -149,5 +165,6 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
 
     /// <param name="Replicas">How many the node held when it was found to be down.</param>
     /// <param name="IsRebuilt">Whether the log has said that they are being rebuilt.</param>
-    private sealed record Absence(TimeSpan Since, int Replicas, bool IsRebuilt);
+    /// <param name="IsInDoubt">Whether this node then heard no majority, so that it may be the absent one.</param>
+    private sealed record Absence(TimeSpan Since, int Replicas, bool IsRebuilt, bool IsInDoubt);
 }

@@ -66,7 +66,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         _courier = new MergeCourier(this);
         Returning = new ReturningNodes(Agent, FindNode);
         Story = !options.LogsClusterEvents && !options.IsMeasured ? null : new ClusterStory(host, controller, events,
-            Controller.Notices, node => FindNode(node) is null or { Intent: NodeIntent.Member }, wasMember);
+            Controller.Notices, node => FindNode(node) is null or { Intent: NodeIntent.Member }, wasMember, options.Time);
     }
 
     public ClusterController Controller { get; }

@@ -281,6 +281,7 @@ public sealed partial class StoreNode : IAsyncDisposable
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
             },
+            Events = Control?.Story?.Events,
         };
     }
 

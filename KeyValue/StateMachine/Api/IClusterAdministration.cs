@@ -86,6 +86,9 @@ public sealed record NodeStatus(NodeName Node, bool IsUp, long LogBytes, int Sna
     /// <summary>Null if the node is down.</summary>
     public NodeHealth? Health { get; init; }
 
+    /// <summary>The latest absences of other nodes that it has seen since its start, oldest first; null if none.</summary>
+    public IReadOnlyList<NodeEvent>? Events { get; init; }
+
     /// <summary>Identifies the data directory with which the node belongs to the cluster; null if unknown.</summary>
     public StoreId? Store { get; init; }
 }

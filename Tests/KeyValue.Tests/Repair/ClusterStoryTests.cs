@@ -39,6 +39,9 @@ public sealed class ClusterStoryTests
         Assert.Equal(2, lines.Count(line => line == Whole));
         Assert.Equal(5, lines.Length);
         Assert.Equal(0, cluster.Nodes[Node(2)].Control!.Story!.Seen.DegradedGroups);
+        Assert.Collection(cluster.Nodes[Node(2)].GetStatus().Events!,
+            down => Assert.Equal((Node(1), true, "node-1 went down."), (down.Node, down.IsDown, down.Text)),
+            back => Assert.StartsWith("node-1 is back after 3", back.Text));
     }
 
     [Fact]
