@@ -39,7 +39,12 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         IMovingStorage? move = states.MoveOf(address.Kind);
         if (move is not null && await move.IsElsewhereAsync(token))
             throw new AdministrationRefusedException("The other provider has this state until its move has begun.");
-        var change = new StateChange(value, value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None)
+        StateFacts facts = value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None;
+        if (value is { } edited && options.GrainStorageSerializer is StateJson json && JsonText.IsJson(edited.Span)
+            && options.FormerSerializerOf?.Invoke(edited) is null
+            && EditedDefaults.Fix(json.Codecs, edited.Span, rules.Class) is { } agreeing)
+            (value, facts) = (agreeing, FactsOf(agreeing, rules, options));
+        var change = new StateChange(value, facts)
         {
             // The empty row keeps the state from coming back from another provider while it moves in.
             KeepsRow = value is null || await states.KeepsRowsAsync(address.Kind, token),

@@ -1,0 +1,115 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Newtonsoft.Json.Serialization;
+using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. A reader ignores a stored zero,
+/// false or null that the list does not name, and any other value that it does name. Only the class tells which values
+/// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>. All other bytes stay.
+/// </summary>
+internal sealed class EditedDefaults(StateCodecs codecs)
+{
+    private const string Name = "$defaults";
+
+    private readonly List<(Range Place, byte[] Text)> _edits = [];
+
+    /// <param name="state">Well-formed JSON, which the class can read.</param>
+    /// <returns>Null if the state needs no change.</returns>
+    public static byte[]? Fix(StateCodecs codecs, ReadOnlySpan<byte> state, Type declared)
+    {
+        var defaults = new EditedDefaults(codecs);
+        Utf8JsonReader json = StateReader.Open(state);
+        defaults.Visit(ref json, state, codecs.Classes.ContractOf(declared));
+        if (defaults._edits is []) return null;
+        (var output, int done) = (new JsonOutput(), 0);
+        foreach ((Range place, byte[] text) in defaults._edits.OrderBy(edit => edit.Place.Start.Value))
+        {
+            output.Add(state[done..place.Start]);
+            output.Add(text);
+            done = place.End.Value;
+        }
+        output.Add(state[done..]);
+        return output.Written.ToArray();
+    }
+
+    private JsonContract? ContractOf(Type? type) => codecs.Classes.ContractOf(type ?? typeof(object));
+
+    private void Visit(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonContract? contract)
+    {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        if (contract is null or JsonLinqContract) json.Skip();
+        else if (json.TokenType == JsonTokenType.StartObject) VisitObject(ref json, state, contract);
+        else if (json.TokenType == JsonTokenType.StartArray)
+        {
+            // The items of $pairs name their own classes.
+            JsonContract? item = contract is JsonArrayContract { ItemConverter: not null } ? null
+                : ContractOf((contract as JsonArrayContract)?.CollectionItemType);
+            while (json.Read() && json.TokenType != JsonTokenType.EndArray) Visit(ref json, state, item);
+        }
+    }
+
+    private void VisitObject(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonContract? contract)
+    {
+        List<(string Name, bool IsDefault)> values = [];
+        List<Range> places = [];
+        (int position, string listed) = (-1, "");
+        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+        {
+            (string name, int start) = (StateReader.TextOf(ref json)!, (int)json.TokenStartIndex);
+            json.Read();
+            JsonContract? inner = null;
+            if (name == "$type" && StateReader.TextOf(ref json) is { } type) contract = codecs.Classes.ContractOf(type);
+            else if (name is "$values" or "$pairs") inner = contract;
+            else if (contract is JsonDictionaryContract { ItemConverter: null } dictionary)
+                inner = ContractOf(dictionary.DictionaryValueType);
+            else if (contract is JsonObjectContract owner && owner.Properties.Contains(Name))
+            {
+                if (name == Name) (position, listed) = (places.Count, StateReader.TextOf(ref json) ?? "");
+                else if (owner.Properties.GetClosestMatchProperty(name) is { Ignored: false, PropertyType: { } declared } member)
+                {
+                    bool isConverted = (member.Converter ?? member.ItemConverter ?? owner.ItemConverter) is not null;
+                    inner = isConverted ? null : ContractOf(declared);
+                    if (member.Writable && IsDefault(ref json, state, member, declared) is { } isDefault)
+                        values.Add((member.PropertyName!, isDefault));
+                }
+            }
+            Visit(ref json, state, inner);
+            places.Add(start..(int)json.BytesConsumed);
+        }
+        Relist(places, position, listed, values);
+    }
+
+    /// <param name="places">Where each member of the object stands, with its name.</param>
+    /// <param name="position">That of <c>$defaults</c> among them; negative if there is none.</param>
+    private void Relist(List<Range> places, int position, string listed, List<(string Name, bool IsDefault)> values)
+    {
+        string names = string.Join(',', listed.Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Where(name => !values.Contains((name, false)))
+            .Union(values.Where(value => value.IsDefault).Select(value => value.Name)));
+        if (names == listed || values is []) return;
+        byte[] member = [.. "\"$defaults\":"u8, .. JsonOutput.Quote(names)];
+        _edits.Add(position < 0 ? (places[^1].End..places[^1].End, [(byte)',', .. member])
+            : names != "" ? (places[position], member)
+            : position > 0 ? (places[position - 1].End..places[position].End, [])
+            : (places[0].Start..places[1].Start, []));
+    }
+
+    /// <returns>Null if the stored value alone does not tell.</returns>
+    private bool? IsDefault(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonProperty member, Type declared)
+    {
+        bool isNull = json.TokenType == JsonTokenType.Null;
+        if (!declared.IsValueType || Nullable.GetUnderlyingType(declared) is not null) return isNull;
+        if (isNull) return null;
+        if (member.Converter is not null || json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
+        {
+            // A default is written only on request, so any other such value is one that somebody has added.
+            return (member.DefaultValueHandling ?? codecs.Json.Settings.DefaultValueHandling)
+                .HasFlag(Newtonsoft.Json.DefaultValueHandling.Ignore) ? false : null;
+        }
+        object? value = codecs.Json.Read(state[(int)json.TokenStartIndex..(int)json.BytesConsumed], declared);
+        return Equals(value, Activator.CreateInstance(declared));
+    }
+}
