@@ -34,6 +34,41 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
             QueryOf(index, search), (step, ending) => FindStepAsync(service, index, step, ending), token)
             .Select(state => state.State);
 
+    public async Task<GrainKeyKind?> FindKeyKindAsync(byte[] grainType, CancellationToken token) =>
+        (GrainKeyKind?)await AskAsync(_calls.Grain.FindKeyKind(grainType, token), "The application's spelling of keys");
+
+    public async Task<(SlowRequest[] Requests, string[] Missing)> ListSlowAsync(CancellationToken token)
+    {
+        SlowList[] silos = await AskAsync(_calls.Grain.ListSlow(token), "The list of slow requests");
+        return ([.. silos.SelectMany(silo => (silo.Requests ?? []).Select(one =>
+                new SlowRequest(silo.Silo, one.Time, one.Duration, one.Operation, StateAddress.Parse(one.RowKey)!)))],
+            [.. silos.Where(silo => silo.Requests is null).Select(silo => silo.Silo)]);
+    }
+
+    private static async Task<T> AskAsync<T>(Task<T> call, string what)
+    {
+        try
+        {
+            return await OnNewSiloAsync(call, what);
+        }
+        catch (Exception failure) when (failure is OrleansException or TimeoutException)
+        {
+            throw new UnavailableException($"The silo that was asked does not answer. Try again. ({failure.Message})");
+        }
+    }
+
+    private static async Task<T> OnNewSiloAsync<T>(Task<T> call, string what)
+    {
+        try
+        {
+            return await call;
+        }
+        catch (KvGrainException old) when (old.Code == "UpgradeNeeded")
+        {
+            throw new UpgradeNeededException($"{what} needs all silos to run version 0.4.0 or later.");
+        }
+    }
+
     private static IndexQuery QueryOf(IndexShape index, IndexSearch search)
     {
         IndexQuery query = search.Value is { } value
@@ -43,16 +78,7 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
     }
 
     private async Task<StatePage<byte[]>> FindStepAsync(
-        string service, IndexShape index, IndexQuery step, CancellationToken token)
-    {
-        try
-        {
-            return await _calls.Grain.FindStep(service, index.Class, step, token)
-                ?? throw new AdministrationRefusedException("This needs a running silo that has the index.");
-        }
-        catch (KvGrainException old) when (old.Code == "UpgradeNeeded")
-        {
-            throw new UpgradeNeededException("This query needs all silos to run version 0.4.0 or later.");
-        }
-    }
+        string service, IndexShape index, IndexQuery step, CancellationToken token) =>
+        await OnNewSiloAsync(_calls.Grain.FindStep(service, index.Class, step, token), "This query")
+        ?? throw new AdministrationRefusedException("This needs a running silo that has the index.");
 }

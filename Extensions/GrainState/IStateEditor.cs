@@ -19,7 +19,19 @@ internal interface IStateEditor
     /// </exception>
     IAsyncEnumerable<byte[]> QueryAllAsync(
         string service, IndexShape index, IndexSearch search, CancellationToken token);
+
+    /// <summary>Also null if the grain's class has interfaces with different kinds of keys.</summary>
+    /// <exception cref="KeyValue.UpgradeNeededException">The question has reached a silo before version 0.4.0.</exception>
+    Task<GrainKeyKind?> FindKeyKindAsync(byte[] grainType, CancellationToken token);
+
+    /// <summary>Asks all silos for their slowest recent reads and writes of states.</summary>
+    /// <returns>Also the silos that have not answered.</returns>
+    /// <exception cref="KeyValue.UpgradeNeededException">The question has reached a silo before version 0.4.0.</exception>
+    Task<(SlowRequest[] Requests, string[] Missing)> ListSlowAsync(CancellationToken token);
 }
+
+/// <param name="Time">When it ended.</param>
+internal sealed record SlowRequest(string Silo, DateTimeOffset Time, TimeSpan Duration, string Operation, StateAddress State);
 
 /// <param name="Rows">How many states or entries were compared.</param>
 /// <param name="Next">Where the next part begins; null after the last.</param>

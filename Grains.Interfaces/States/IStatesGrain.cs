@@ -49,7 +49,20 @@ internal interface IStatesGrain : IGrainWithStringKey
     [Alias("FindStep"), NeedsUpgradedSilo(Version = "0.4.0")]
     Task<StatePage<byte[]>?> FindStep(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
+
+    /// <returns>The number of a <c>GrainKeyKind</c>.</returns>
+    [Alias("FindKeyKind"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken);
+
+    /// <summary>Collects the slowest recent requests of all silos.</summary>
+    [Alias("ListSlow"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<SlowList[]> ListSlow(CancellationToken cancellationToken);
 }
+
+/// <param name="Requests">Null if the silo has not answered.</param>
+[GenerateSerializer, Immutable, Alias("Orleans.Raft.SlowList")]
+internal sealed record SlowList([property: Id(0)] string Silo,
+    [property: Id(1)] (DateTimeOffset Time, TimeSpan Duration, string Operation, byte[] RowKey)[]? Requests);
 
 /// <param name="Next">Null after the last page.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StatePage`1")]

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Providers;
+using Orleans.Raft.Extensions;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
@@ -29,18 +30,30 @@ internal sealed record DeclaredState(
                 .Select(state => (state.Name, state.Class))];
 
     /// <summary>Finds the states of one grain type, which may have type arguments.</summary>
-    public static IEnumerable<DeclaredState> FindOf(GrainType type, IServiceProvider services)
+    public static IEnumerable<DeclaredState> FindOf(GrainType type, IServiceProvider services) =>
+        FindClass(type, services) is { } grain ? Of(grain, type) : [];
+
+    /// <summary>Null if this silo lacks the grain's class, or if its interfaces do not agree on one kind.</summary>
+    public static GrainKeyKind? KeyKindOf(GrainType type, IServiceProvider services) =>
+        (FindClass(type, services)?.GetInterfaces() ?? []).Select(KeyKindOf).OfType<GrainKeyKind>().Distinct().ToArray()
+            is [var only] ? only : null;
+
+    private static GrainKeyKind? KeyKindOf(Type contract) =>
+        contract == typeof(IGrainWithStringKey) ? GrainKeyKind.String
+        : contract == typeof(IGrainWithIntegerKey) || contract == typeof(IGrainWithIntegerCompoundKey) ? GrainKeyKind.Integer
+        : contract == typeof(IGrainWithGuidKey) || contract == typeof(IGrainWithGuidCompoundKey) ? GrainKeyKind.Guid
+        : null;
+
+    private static Type? FindClass(GrainType type, IServiceProvider services)
     {
         try
         {
-            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain)
-                ? Of(grain, type)
-                : [];
+            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain) ? grain : null;
         }
         catch (Exception failure) when (failure is TypeLoadException or InvalidOperationException or ArgumentException)
         {
             // The type's arguments are classes that this silo does not have, so it cannot have such a grain.
-            return [];
+            return null;
         }
     }
 

@@ -70,9 +70,16 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
         // Loading gives a missing transactional state a row.
         if (owned is not null) await states.AdoptAsync<T>(state, token);
-        StoredRecord? record = owned is not null
-            ? await owned.Owner.LoadAsync(token)
-            : await states.ReadAsync(state, token);
+        StoredRecord? record;
+        long start = states.Slow.Start();
+        try
+        {
+            record = owned is not null ? await owned.Owner.LoadAsync(token) : await states.ReadAsync(state, token);
+        }
+        finally
+        {
+            states.Slow.End(start, "read", states, state);
+        }
         if (record is null && owned is null && await states.AdoptAsync<T>(state, token))
             record = await states.ReadAsync(state, token);
         StateTelemetry.NoteSize(StateTelemetry.Read, state, record?.Value);
@@ -100,8 +107,15 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
         (OwnedState owned, long last) = (Own(grainState, state), Kind<T>.LastSequenceId!(grainState.State!));
         await states.Options.SaveNamesAsync(token);
-        RecordWrite write = await owned.WriteAsync(bytes, RecordVersion.Parse(expected), last, token);
-        grainState.ETag = state.ETagAfter(write, expected);
+        long start = states.Slow.Start();
+        try
+        {
+            grainState.ETag = state.ETagAfter(await owned.WriteAsync(bytes, RecordVersion.Parse(expected), last, token), expected);
+        }
+        finally
+        {
+            states.Slow.End(start, "write", states, state);
+        }
         grainState.RecordExists = true;
     }
 
@@ -137,8 +151,17 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
                 + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", expected, expected);
         }
         await states.Options.SaveNamesAsync(token);
-        RecordWrite write = await states.ChangeAsync<T>(
-            state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
+        RecordWrite write;
+        long start = states.Slow.Start();
+        try
+        {
+            write = await states.ChangeAsync<T>(
+                state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
+        }
+        finally
+        {
+            states.Slow.End(start, clears ? "clear" : "write", states, state);
+        }
         if (!write.Applied && change.Facts.MayExpire && expected is not null
             && (write.Version.Number == 0 || await states.ReadAsync(state, token) is not { Value: not null }))
         {

@@ -28,6 +28,8 @@ internal sealed class SiloStates(
 
     public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 
+    public SlowRequests Slow { get; } = new(services.GetRequiredService<ProviderRuntime>().Time);
+
     public IEnumerable<StateRules> AllRules => _rules.Values;
 
     public StateClasses Classes => field ??= new(this, services);

@@ -11,7 +11,11 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 
     public ProviderRuntime Runtime => states.Runtime;
 
+    public SlowRequests Slow => states.Slow;
+
     public KeptStates<StateRecord> Kept => field ??= states.KeptOf(states.KindOf(provider, default, ""));
+
+    public StateAddress AddressOf(StateRecord state) => states.AddressOf(provider, state);
 
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
         ReadAsync(states.AddressOf(provider, state), token);

@@ -12,7 +12,15 @@ namespace Orleans.Raft.Server;
 [Reentrant, GrainType(ExpiryRulesAttribute.GrainTypeName), ExpiryRules]
 internal sealed class StatesGrain(IClusterMembershipService membership) : Grain, IStatesGrain
 {
+    /// <summary>A silo that has died, and is not declared dead yet, must not hold up the others' lists.</summary>
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
+
     private SiloStateCalls? Calls => ServiceProvider.GetService<SiloStateCalls>();
+
+    private bool AsksNobody => this.GetPrimaryKeyString().Contains('@');
+
+    private IEnumerable<ClusterMember> Silos =>
+        membership.CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active);
 
     public Task<StatePage<T>?> List<T>(
         GrainType type, string name, string provider, string? after, CancellationToken cancellationToken) => AskAsync(
@@ -59,6 +67,40 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
         calls => calls.FindAsync(service, stateClass, query, cancellationToken),
         other => other.FindStep(service, stateClass, query, cancellationToken));
 
+    public Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken) => AskAsync(
+        _ => Task.FromResult((byte?)DeclaredState.KeyKindOf(new GrainType(grainType), ServiceProvider)),
+        other => other.FindKeyKind(grainType, cancellationToken));
+
+    public async Task<SlowList[]> ListSlow(CancellationToken cancellationToken)
+    {
+        var self = ServiceProvider.GetRequiredService<ILocalSiloDetails>();
+        var own = new SlowList(self.Name, ServiceProvider.GetService<SiloStates>()?.Slow.List() ?? []);
+        if (AsksNobody) return [own];
+        IEnumerable<ClusterMember> others = Silos.Where(silo => !silo.SiloAddress.Equals(self.SiloAddress));
+        return [own, .. await Together.AllAsync(others.Select(ListOfAsync))];
+
+        async Task<SlowList> ListOfAsync(ClusterMember silo)
+        {
+            try
+            {
+                // Orleans places the grain elsewhere if that silo is too old to have it.
+                return await GrainOn(silo).ListSlow(cancellationToken).WaitAsync(ListTimeout, cancellationToken)
+                    is [var list] && list.Silo == silo.Name ? list : new(silo.Name, Requests: null);
+            }
+            catch (Exception failure) when (failure is TimeoutException or OrleansException or KvGrainException)
+            {
+                return new(silo.Name, Requests: null);
+            }
+        }
+    }
+
+    /// <summary>The next call must be one to this grain.</summary>
+    private IStatesGrain GrainOn(ClusterMember silo)
+    {
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.SiloAddress);
+        return GrainFactory.GetGrain<IStatesGrain>(silo.SiloAddress.ToParsableString());
+    }
+
     private async Task<T?> AskAsync<T>(Func<SiloStateCalls, Task<T?>> here, Func<IStatesGrain, Task<T?>> elsewhere)
     {
         // The client has the call's one span, so the reads here must not add theirs.
@@ -67,14 +109,9 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
         // The work leaves the grain's one thread free for other clients.
         if (Calls is { } calls && await ProviderRuntime.System.Start(() => here(calls)) is { } own) return own;
         Activity.Current = caller;
-        if (this.GetPrimaryKeyString().Contains('@')) return default;
-        foreach (ClusterMember silo in membership.CurrentSnapshot.Members.Values)
-        {
-            if (silo.Status != SiloStatus.Active) continue;
-            RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.SiloAddress);
-            if (await elsewhere(GrainFactory.GetGrain<IStatesGrain>(silo.SiloAddress.ToParsableString())) is { } found)
-                return found;
-        }
+        if (AsksNobody) return default;
+        foreach (ClusterMember silo in Silos)
+            if (await elsewhere(GrainOn(silo)) is { } found) return found;
         return default;
     }
 }

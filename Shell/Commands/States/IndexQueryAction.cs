@@ -9,6 +9,8 @@ internal sealed class IndexQueryAction(
 {
     private const int PageStates = 1024;
 
+    private readonly KeySpelling _keys = new(context, arguments, token);
+
     public async Task RunAsync()
     {
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
@@ -30,7 +32,7 @@ internal sealed class IndexQueryAction(
 
     private async Task ShowAsync(StateAddress state)
     {
-        byte[]? key = (await new StateBrowser(context.Store).FindIdAsync(state, token)).Key;
+        byte[]? key = await _keys.FindKeyAsync(state);
         if (context.Output.Json is { } json)
         {
             StateWords.Describe(json.BeginItem().Bytes("key", key ?? ProviderKeys.Encode(state.Key)), state.Kind)

@@ -21,6 +21,7 @@ internal sealed class StateCommand : ShellCommand
         state query INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE] [--limit N]
         state check|rebuild|drop INDEX [CLASS]
         TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
+        With --app-keys, keys are read and printed as the application writes them: 26, or a GUID with dashes.
         VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
         """;
@@ -30,7 +31,7 @@ internal sealed class StateCommand : ShellCommand
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
-        OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false),
+        OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
         .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before" }
             .Select(name => new OptionSpec(name, true)),
     ];
@@ -85,12 +86,12 @@ internal sealed class StateCommand : ShellCommand
     private static string[] OptionsOf(string? verb) => verb switch
     {
         "types" => ["service", "provider"],
-        "list" => ["service", "provider", "limit"],
-        "get" => ["service", "provider", "version"],
-        "put" => ["service", "provider", "if-version", "file"],
-        "del" => ["service", "provider", "if-version"],
-        "restore" => ["service", "provider", "if-version", "from", "at", "key-file"],
-        "query" => ["service", "equals", "from", "before", "limit"],
+        "list" => ["service", "provider", "limit", KeySpelling.Option],
+        "get" => ["service", "provider", "version", KeySpelling.Option],
+        "put" => ["service", "provider", "if-version", "file", KeySpelling.Option],
+        "del" => ["service", "provider", "if-version", KeySpelling.Option],
+        "restore" => ["service", "provider", "if-version", "from", "at", "key-file", KeySpelling.Option],
+        "query" => ["service", "equals", "from", "before", "limit", KeySpelling.Option],
         _ => ["service"],
     };
 

@@ -9,6 +9,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 {
     private const int MostStateBytes = 64 << 20;
 
+    private readonly KeySpelling _keys = new(context, arguments, token);
+
     public async Task PutAsync()
     {
         ReadOnlyMemory<byte> value = arguments.Option("file") is { } file
@@ -29,10 +31,11 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         string path = TransferFile.PathOf(
             arguments.Option("from") ?? throw new ShellException("BadOption", "--from must name the backup"));
         using var backups = new NamedBackup(context, arguments, [path], token);
-        StateFilter filter = StateWords.FilterOf(arguments, hasKey: true, arguments.Count);
+        byte[] key = await _keys.ReadKeyAsync();
+        StateFilter filter = StateWords.FilterOf(arguments, key, arguments.Count);
         (StateAddress address, ReadOnlyMemory<byte> value) =
             await NamedBackup.ReadAsync(async () => await FindInAsync(await backups.OpenAsync(), filter));
-        await ChangeAsync(WithId(address with { OldHash = null }), value);
+        await ChangeAsync(WithId(address with { OldHash = null }, key), value);
     }
 
     private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(BackupFile backup, StateFilter filter)
@@ -64,18 +67,18 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 
     private async Task<StateAddress> FindAsync(int words)
     {
-        StateFilter filter = StateWords.FilterOf(arguments, hasKey: true, words);
+        byte[] key = await _keys.ReadKeyAsync();
+        StateFilter filter = StateWords.FilterOf(arguments, key, words);
         var states = new StateBrowser(context.Store);
         StateKind? kind = StateWords.Only(await states.ListAsync(filter, keysOnly: true, token: token)
                 .Select(row => row.Address.Kind).ToListAsync(token))
             ?? StateWords.Only(await states.KindsAsync(filter, token).ToListAsync(token));
         return WithId(new StateAddress(
             kind ?? throw new ShellException("BadArgument", "no grain has such a state; state types lists them"),
-            filter.Key!));
+            filter.Key!), key);
     }
 
-    private StateAddress WithId(StateAddress address) =>
-        address.WithId(arguments[1].Bytes.Span, arguments[2].Bytes.Span);
+    private StateAddress WithId(StateAddress address, byte[] key) => address.WithId(arguments[1].Bytes.Span, key);
 
     private async Task ChangeAsync(StateAddress address, ReadOnlyMemory<byte>? value)
     {

@@ -10,12 +10,13 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     private const int MostNamed = 20;
 
     private readonly StateBrowser _states = new(context.Store);
+    private readonly KeySpelling _keys = new(context, arguments, token);
 
     public async Task TypesAsync()
     {
         SortedDictionary<string, (long Count, long Bytes)> kinds = new(StringComparer.Ordinal);
         await foreach ((StateAddress address, KeyValueEntry row) in _states.ListAsync(
-            StateWords.FilterOf(arguments, hasKey: false, words: 1), keysOnly: false, token: token))
+            StateWords.FilterOf(arguments, key: null, words: 1), keysOnly: false, token: token))
         {
             var head = RecordHead.Decode(row.Key, row.Value);
             if ((head.Value?.Length ?? head.Chunks?.ValueBytes) is not { } bytes) continue;
@@ -36,7 +37,7 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     public async Task ListAsync()
     {
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
-        StateFilter filter = StateWords.FilterOf(arguments, hasKey: false, arguments.Count);
+        StateFilter filter = StateWords.FilterOf(arguments, key: null, arguments.Count);
         // A grain may have several states, and a state that moves is found twice.
         HashSet<string>? seen = await _states.KindsAsync(filter, token).Skip(1).AnyAsync(token) ? [] : null;
         JsonResult? json = context.Output.Json?.BeginList("grains");
@@ -45,7 +46,7 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         {
             if (address.OldHash is not null) seen ??= [];
             if (RecordHead.Decode(row.Key, row.Value) is (null, null) || seen?.Add(address.Key) == false) continue;
-            byte[]? key = (await _states.FindIdAsync(address, token)).Key;
+            byte[]? key = await _keys.FindKeyAsync(address);
             if (json is not null)
                 json.BeginItem().Bytes("key", key ?? ProviderKeys.Encode(address.Key)).Flag("shortened", key is null)
                     .End();
@@ -61,7 +62,7 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     public async Task GetAsync()
     {
         StateAddress[] found = await _states
-            .ListAsync(StateWords.FilterOf(arguments, hasKey: true, arguments.Count), keysOnly: true, token: token)
+            .ListAsync(StateWords.FilterOf(arguments, await _keys.ReadKeyAsync(), arguments.Count), keysOnly: true, token: token)
             .Select(row => row.Address).ToArrayAsync(token);
         StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
             ? await HandEdits.RowsOf(context.Store, kind.Service).ReadAsync(found[0], token)

@@ -8,12 +8,13 @@ internal static class StateWords
 {
     /// <summary>Reads <c>VERB [TYPE [KEY] [STATE]]</c>.</summary>
     /// <param name="words">How many of the arguments name states.</param>
-    public static StateFilter FilterOf(CommandArguments arguments, bool hasKey, int words)
+    /// <param name="key">The stored form of KEY; null for a verb without one.</param>
+    public static StateFilter FilterOf(CommandArguments arguments, byte[]? key, int words)
     {
-        int name = hasKey ? 3 : 2;
+        int name = key is null ? 2 : 3;
         return new StateFilter(NameOf(arguments.Option("service")), NameOf(arguments.Option("provider")),
             words > 1 ? IdOf(arguments[1]) : null, words > name ? NameOf(arguments[name]) : null,
-            hasKey ? IdOf(arguments[2]) : null);
+            key is null ? null : ProviderKeys.PartOrSelf(Encoding.Latin1.GetString(key)));
     }
 
     public static string? NameOf(Word? word) =>
