@@ -80,7 +80,7 @@ public sealed class Application : IAsyncLifetime
     }
 }
 
-public sealed class ApplicationTests(Application application) : IClassFixture<Application>
+public sealed partial class ApplicationTests(Application application) : IClassFixture<Application>
 {
     private Api Api => application.Api;
 

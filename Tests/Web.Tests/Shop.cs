@@ -19,6 +19,19 @@ internal sealed class Shop : IAsyncDisposable
             Enumerable.Range(0, callers).Select(seed => Task.Run(() => RunAsync(new Random(seed)))));
     }
 
+    public static QueueRowKeys Queue => new StreamKeys("shop", "mail").Queue(0);
+
+    /// <returns>The body of an action on the letter.</returns>
+    public static async Task<string> AddDeadLetterAsync(IKeyValueStore store)
+    {
+        var layout = new StreamLayout("shop", "mail", Queues: 1);
+        await store.PutAsync(layout.Keys.Layout, layout.Encode());
+        var sent = new EventRow(new("mail", "ada"), DateTimeOffset.UnixEpoch, Context: [], Events: [[1]]);
+        await store.PutAsync(ProviderKeys.Encode($"{Queue.DeadLetters}7"),
+            new DeadLetterRow("mail/ada", "mailer/ada", DateTimeOffset.UnixEpoch, "It was refused.", sent.Encode()).Encode());
+        return """{"service":"shop","provider":"mail","queue":0,"id":"7"}""";
+    }
+
     public static StateAddress AddressOf(string type, string key) => new(new("shop", "Default", type, "state"), key);
 
     public async Task WriteAsync(StateAddress state, string json) => await _states.ChangeAsync(state,

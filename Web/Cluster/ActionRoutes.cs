@@ -19,6 +19,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
         Of<StorageBody>("finish-move", "Ends a move from another provider.", (body, _) => FinishMove(body)),
+        Of<LetterBody>("resend-letter", "Sends a dead letter to its subscriber again.", (body, _) => Resend(body)),
+        Of<LetterBody>("discard-letter", "Deletes a dead letter.", (body, _) => Discard(body)),
         .. backend.Faults is { } faults ? OfFaults(faults) : [],
     ];
 
@@ -47,6 +49,9 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             : $"It leads {cluster.Status.Groups.Count(group => group.Leader == node)} of {cluster.Status.Groups.Count} "
                 + "groups. The others elect new leaders, and no acknowledged write is lost.";
     }
+
+    private static Refusal NoLetter() =>
+        Refusal.NotFound("There is no such dead letter. It may have been delivered or discarded meanwhile.");
 
     private static Plan Simple(string text, Func<CancellationToken, Task> run) => new(text, async (_, token) =>
     {
@@ -138,7 +143,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         NodeName node = NodeOf(body.Node, cluster);
         return ByController(undo
             ? $"{node} may get replicas again."
-            : $"The {cluster.Status.Replicas.Count(replica => replica.Node == node)} replicas of {node} move to other "
+            : cluster.WhyNoDrain(node)
+                ?? $"The {cluster.Status.Replicas.Count(replica => replica.Node == node)} replicas of {node} move to other "
                 + "nodes, which must have room for them. It stays in the cluster, and gets no new ones.",
             new DrainNodeRequest(node, undo));
     }
@@ -161,6 +167,21 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
                 throw new Refusal(409, "Refused", "This storage has no move whose last copy is complete.");
         });
 
+    private Plan Resend(LetterBody body) => new("The event goes to its subscriber again, after the stream's later events. "
+        + "It stays a dead letter until the subscriber has taken it.", async (_, token) =>
+        await LettersOf(body).SendAsync(body.Id, toAll: false, token)
+            ? new Outcome("requested", "The event is queued again. It leaves the list once the subscriber has taken it.")
+            : throw NoLetter());
+
+    private Plan Discard(LetterBody body) => Simple(
+        "The dead letter is deleted, and can never be sent again. This cannot be undone.", async token =>
+        {
+            if (!await LettersOf(body).DeleteAsync(body.Id, token)) throw NoLetter();
+        });
+
+    private ResentLetters LettersOf(LetterBody body) =>
+        new(backend.Store, new StreamKeys(body.Service, body.Provider).Queue(body.Queue));
+
     private Plan ByController(string text, AdministrationRequest request) => new(text, async (repeats, token) =>
     {
         try
@@ -182,6 +203,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     /// <param name="Status"><c>planned</c>, <c>requested</c>, <c>under-way</c> or <c>done</c>.</param>
     private sealed record Outcome(string Status, string Text);
+
+    private sealed record LetterBody(string Service, string Provider, int Queue, string Id);
 
     private sealed record StorageBody(string Storage, string Service);
 

@@ -9,7 +9,8 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
 {
     public Route[] All =>
     [
-        Route.Get("/v1/cluster", "Says whether all is well, and lists the nodes.", ClusterAsync),
+        Route.Get("/v1/cluster", "Says whether all is well, and lists the nodes and their latest absences.", ClusterAsync),
+        Route.Get("/v1/jobs", "Lists how each background job has fared on each silo.", JobsAsync),
         Route.Get("/v1/groups", "Lists the groups with their replicas.", GroupsAsync,
             new Parameter("sort", "`key` (default), or the most first: `load`, `size` or `lag`."),
             new("group", "Only this group, such as `g1`."), new("node", "Only the groups with a replica there."),
@@ -38,7 +39,8 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             cluster.Status.Members.Count(group => group.Descriptor.Group != GroupId.Meta
                 && group.Descriptor.Replicas.Any(place => place.Node == node.Node)),
             cluster.Status.Groups.Count(group => group.Leader == node.Node), node.LogBytes, node.MemoryBytes,
-            known?.Bytes, known?.Zone is [_, ..] zone ? zone : null, node.Silo, node.Problem, node.Health);
+            known?.Bytes, known?.Zone is [_, ..] zone ? zone : null, node.Silo, node.Problem, node.Health,
+            cluster.WhyNoDrain(node.Node));
     }
 
     private async Task<ClusterRow> ClusterAsync(Call call)
@@ -50,8 +52,13 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             [.. cluster.Status.Nodes.Select(node => Describe(node, cluster))], backend.Faults is not null,
             new BackupRow(backend.Backups?.IsScheduled ?? backups is not null, backups?.Good?.Moment,
                 backups?.Good?.Bytes, backups?.Place, backups?.Failure?.Message),
-            cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes));
+            cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes),
+            SiloEvent.Of(cluster.Status.Nodes));
     }
+
+    private async Task<Paged<JobRow>> JobsAsync(Call call) => new([.. (await watch.GetAsync(call.Token)).Status.Jobs
+        .OrderBy(job => job.Name, StringComparer.Ordinal).ThenBy(job => job.Silo, StringComparer.Ordinal)
+        .Select(job => new JobRow(job.Name, job.Silo, job.IsFailing, job.LastSuccess, job.LastError, job.LastErrorAt))]);
 
     private async Task<GroupList> GroupsAsync(Call call)
     {
@@ -81,14 +88,18 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
 
     /// <param name="HasFaults">Whether nodes can be killed, isolated and started.</param>
     private sealed record ClusterRow(Verdict Verdict, DateTimeOffset Time, int Groups, NodeRow[] Nodes, bool HasFaults,
-        BackupRow Backup, long? Keys = null, long? Bytes = null);
+        BackupRow Backup, long? Keys = null, long? Bytes = null, SiloEvent[]? Events = null);
+
+    private sealed record JobRow(string Name, string Silo, bool Failing, DateTimeOffset? LastSuccess = null,
+        string? LastError = null, DateTimeOffset? LastErrorAt = null);
 
     private sealed record BackupRow(
         bool Scheduled, DateTimeOffset? Time = null, long? Bytes = null, string? Place = null, string? Failure = null);
 
+    /// <param name="WhyNoDrain">Missing if the other nodes can take its replicas.</param>
     private sealed record NodeRow(string Name, string State, int Replicas, int Leaders, long LogBytes, long MemoryBytes,
         long? Bytes = null, string? Zone = null, string? Silo = null, string? Problem = null,
-            NodeHealth? Health = null);
+        NodeHealth? Health = null, string? WhyNoDrain = null);
 
     private sealed record GroupList(int Total, GroupRow[] Rows);
 

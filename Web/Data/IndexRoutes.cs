@@ -4,7 +4,7 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Web;
 
 /// <summary>Lists the indexes of states, and has a silo query them.</summary>
-internal sealed class IndexRoutes(Backend backend)
+internal sealed class IndexRoutes(Backend backend, StateNames names)
 {
     private const string Values = "JSON: a string, number or boolean, an array for a tuple, or an object with one "
         + "member `date`, `time` or `guid`. A string also stands for a date, a time, a GUID or an enum's name.";
@@ -36,7 +36,8 @@ internal sealed class IndexRoutes(Backend backend)
     private async Task<Paged<IndexRow>> ListAsync(Call call) =>
         new(await IndexCatalogRow.ListAsync(backend.Store, call.Token).Select(one => new IndexRow(
             one.Index.Shape.Name, one.Index.Shape.Class, StateRow.NameOf(one.Service), one.Index.Shape.IsUnique,
-            one.Index.Stage.ToString().ToLowerInvariant(), one.Index.Visited, one.Index.Problems))
+            one.Index.Stage.ToString().ToLowerInvariant(), one.Index.Visited, one.Index.Problems,
+            [.. one.Index.Kinds.Select(kind => StateRow.Of(StateKind.Parse(kind)))]))
             .ToListAsync(call.Token));
 
     private async Task<Paged<StateRow>> QueryAsync(Call call)
@@ -60,10 +61,11 @@ internal sealed class IndexRoutes(Backend backend)
             : null) ?? throw new Refusal(409, "Refused", "This needs a running silo that has the index.");
         List<StateRow> rows = [];
         foreach ((byte[] key, _) in hits.States)
-            rows.Add(await StateRow.OfAsync(StateAddress.Parse(key)!, new StateBrowser(backend.Store), call.Token));
+            rows.Add(await names.OfAsync(StateAddress.Parse(key)!, call.Token));
         return new Paged<StateRow>(rows, hits.Next);
     }
 
+    /// <param name="Kinds">The grain types and state names that it covers.</param>
     private sealed record IndexRow(
-        string Name, string Class, string Service, bool Unique, string Stage, long Visited, string[] Problems);
+        string Name, string Class, string Service, bool Unique, string Stage, long Visited, string[] Problems, StateRow[] Kinds);
 }

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Web;
 
 /// <summary>Shows what the other providers keep: reminders, streams and locks.</summary>
-internal sealed class ProviderRoutes(Backend backend)
+internal sealed class ProviderRoutes(Backend backend, StateNames names)
 {
     public Route[] All =>
     [
@@ -26,13 +26,14 @@ internal sealed class ProviderRoutes(Backend backend)
     private IAsyncEnumerable<KeyValueEntry> ScanAsync(Call call, string folder) => backend.Store.ScanAsync(
         KeyRange.Prefix(ProviderKeys.Prefix(folder)), call.After, new ScanOptions(Limit: call.Limit + 1), call.Token);
 
-    private Task<Paged<Reminder>> RemindersAsync(Call call) => call.PageAsync(ScanAsync(call, "reminders").Select(row =>
+    private Task<Paged<Reminder>> RemindersAsync(Call call) =>
+        call.PageAsync(ScanAsync(call, "reminders").Select(async (row, token) =>
     {
         var stored = ReminderRow.Decode(row.Key, row.Value);
         return (row.Key, row.Value.Length, new Reminder(stored.Name, PartOf(row, 2),
             DateTime.SpecifyKind(stored.DueAfter(DateTime.UtcNow), DateTimeKind.Utc), stored.Period.TotalSeconds,
             Wire.Text(stored.GrainType), Wire.Base64(stored.GrainType), Wire.Text(stored.GrainKey),
-            Wire.Base64(stored.GrainKey)));
+            Wire.Base64(stored.GrainKey), await names.FindAppKeyAsync(stored.GrainType, stored.GrainKey, token)));
     }));
 
     private async Task<Paged<StreamQueue>> QueuesAsync(Call call) =>
@@ -51,8 +52,8 @@ internal sealed class ProviderRoutes(Backend backend)
             MoveAccount? account = await move.ReadAccountAsync(call.Token);
             moves.Add(new StorageMove(StateRow.NameOf(move.Keys.Provider), StateRow.NameOf(move.Keys.Service),
                 await move.DescribeStageAsync(call.Token), account?.Phase ?? "none",
-                [.. (account?.Counts ?? []).Select(count => new MoveCount(count.Name, count.Count))], account?.Problems
-                    ?? []));
+                [.. (account?.Counts ?? []).Select(count => new MoveCount(count.Name, count.Count))], account?.Problems ?? [],
+                account?.At));
         }
         return new(moves);
     }
@@ -63,13 +64,14 @@ internal sealed class ProviderRoutes(Backend backend)
             new Held(PartOf(row, 2), PartOf(row, 3), LockClaim.HolderOf(new VersionedValue(row.Value, 0))))));
 
     private sealed record Reminder(string Name, string Service, DateTime Due, double PeriodSeconds,
-        string? Type = null, string? TypeBase64 = null, string? Key = null, string? KeyBase64 = null);
+        string? Type = null, string? TypeBase64 = null, string? Key = null, string? KeyBase64 = null, string? AppKey = null);
 
     private sealed record StreamQueue(string Service, string Provider, int Number, string Silo, double LagSeconds,
         long Behind, long Bytes, long DeadLetters, long Losses);
 
-    private sealed record StorageMove(
-        string Storage, string Service, string Stage, string Copy, MoveCount[] Counts, string[] Problems);
+    /// <param name="Time">When the copy has last reported.</param>
+    private sealed record StorageMove(string Storage, string Service, string Stage, string Copy, MoveCount[] Counts,
+        string[] Problems, DateTimeOffset? Time = null);
 
     private sealed record MoveCount(string Name, long Count);
 

@@ -5,9 +5,11 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Web;
 
 /// <summary>Lists, shows and changes grain states, without knowing their classes.</summary>
-internal sealed class StateRoutes(Backend backend)
+internal sealed class StateRoutes(Backend backend, StateNames names)
 {
     private const string Path = "/v1/state";
+    private const int ListedJsonBytes = 64 << 10;
+    private const int SlowRows = 10;
 
     private static readonly Parameter[] OfKind =
     [
@@ -15,14 +17,25 @@ internal sealed class StateRoutes(Backend backend)
         new("provider", "The grain storage's name."), new("service", "The service id."),
     ];
 
-    private static readonly Parameter[] OfState = [.. OfKind, .. Parameter.Bytes("key", "The grain's key.")];
+    private static readonly Parameter[] OfState =
+    [
+        .. OfKind, .. Parameter.Bytes("key", "The grain's key as Orleans stores it: an integer is hexadecimal."),
+        new("appKey", "Instead of `key`, as the application writes it: a decimal integer, a GUID or a string. "
+            + "A compound key continues with `+` and its text."),
+    ];
+
     private static readonly Parameter[] Conditions = [Parameter.IfMatch, Parameter.IfNoneMatch];
 
     public Route[] All =>
     [
         Route.Get("/v1/state-types", "Lists each grain type and state name.", TypesAsync),
         Route.Get("/v1/states", "Lists the states of a grain type.", ListAsync,
-            [.. OfKind, Parameter.Limit, Parameter.After]),
+            [.. OfKind, new("json", "Whether to add each state that is JSON of at most 64 KiB, as text.", "boolean"),
+                Parameter.Limit, Parameter.After]),
+        new StateCounts(backend).Route,
+        Route.Get("/v1/app-key", "Spells a grain's stored key as the application writes it.", AppKeyAsync,
+            [.. Parameter.Bytes("type", "The grain's type."), .. Parameter.Bytes("key", "The grain's stored key.")]),
+        Route.Get("/v1/slow-requests", "Lists the slowest reads and writes of states in the last five minutes.", SlowAsync),
         new("GET", Path, Right.Read, "Reads a state. One that is not JSON comes as bytes.", GetAsync)
         {
             Query = OfState, Headers = Conditions, Answer = "application/json", AnswerHeaders = [Parameter.ETag],
@@ -39,15 +52,17 @@ internal sealed class StateRoutes(Backend backend)
 
     private StateBrowser States => new(backend.Store);
 
-    private static StateFilter FilterOf(Call call, bool hasKey)
+    private static byte[] Require(Call call, string name) =>
+        call.Bytes(name) ?? throw Refusal.BadArgument($"This needs the {name}.");
+
+    private static StateFilter FilterOf(Call call, byte[]? key)
     {
-        return new StateFilter(NameOf("service"), NameOf("provider"), IdOf("type"), NameOf("name"),
-            hasKey ? IdOf("key") : null);
+        return new StateFilter(NameOf("service"), NameOf("provider"), IdOf(Require(call, "type")), NameOf("name"),
+            key is null ? null : IdOf(key));
 
         string? NameOf(string name) => call.Text(name) is { } text ? ProviderKeys.PartOrSelf(text) : null;
 
-        string IdOf(string name) => ProviderKeys.PartOrSelf(
-            Encoding.Latin1.GetString(call.Bytes(name) ?? throw Refusal.BadArgument($"This needs the {name}.")));
+        static string IdOf(byte[] id) => ProviderKeys.PartOrSelf(Encoding.Latin1.GetString(id));
     }
 
     private static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
@@ -57,6 +72,30 @@ internal sealed class StateRoutes(Backend backend)
         _ => throw Refusal.BadArgument("This fits several states. Give the name, provider or service too."),
     };
 
+    private async Task<byte[]> KeyOfAsync(Call call)
+    {
+        byte[] type = Require(call, "type");
+        if (call.Text("appKey") is not { } written) return Require(call, "key");
+        if (call.Bytes("key") is not null) throw Refusal.BadArgument("Give key or appKey, not both.");
+        return AppKeys.ToStored(await AppKeys.RequireKindAsync(backend.States, type, call.Token), Encoding.UTF8.GetBytes(written));
+    }
+
+    private async Task<Spelling> AppKeyAsync(Call call) =>
+        new(await names.FindAppKeyAsync(Require(call, "type"), Require(call, "key"), call.Token));
+
+    private async Task<SlowList> SlowAsync(Call call)
+    {
+        if (backend.States is not { } silos) return new SlowList([], []);
+        (SlowRequest[] all, string[] missing) = await silos.ListSlowAsync(call.Token);
+        List<SlowRow> rows = [];
+        foreach (SlowRequest slow in all.OrderByDescending(slow => slow.Duration).Take(SlowRows))
+        {
+            rows.Add(new SlowRow(slow.Time, slow.Duration.TotalMilliseconds, slow.Operation, slow.Silo,
+                await names.OfAsync(slow.State, call.Token)));
+        }
+        return new SlowList(rows, missing);
+    }
+
     /// <remarks>The keys of version 0.2.0 are not ordered by type, so only a sample of those is read.</remarks>
     private async Task<Paged<StateRow>> TypesAsync(Call call) =>
         new(await States.KindsAsync(new StateFilter(), call.Token).Take(10 * Limits.PageRows)
@@ -64,24 +103,30 @@ internal sealed class StateRoutes(Backend backend)
                 .Select(old => old.Address.Kind))
             .Select(kind => StateRow.Of(kind)).ToListAsync(call.Token));
 
-    private Task<Paged<StateRow>> ListAsync(Call call) => call.PageAsync(
-        States.ListAsync(FilterOf(call, hasKey: false), keysOnly: false, call.After, call.Token)
+    private Task<Paged<StateRow>> ListAsync(Call call)
+    {
+        bool addsJson = call.Flag("json");
+        return call.PageAsync(States.ListAsync(FilterOf(call, key: null), keysOnly: false, call.After, call.Token)
             .Select(found => (found.Address, found.Row.Key, Head: RecordHead.Decode(found.Row.Key, found.Row.Value)))
             .Where(found => found.Head is not (null, null))
-            .Select(async (found, token) => (found.Key, 0, await StateRow.OfAsync(found.Address, States, token) with
+            .Select(async (found, token) =>
             {
-                Bytes = found.Head.Value?.Length ?? found.Head.Chunks!.ValueBytes,
-            })));
-
-    private ValueTask<StateAddress[]> FindAsync(Call call) =>
-        States.ListAsync(FilterOf(call, hasKey: true), keysOnly: true, token: call.Token)
-            .Select(row => row.Address).ToArrayAsync(call.Token);
+                string? json = addsJson && found.Head.Value is { Length: <= ListedJsonBytes } value && JsonText.IsJson(value.Span)
+                    ? Wire.Text(value)
+                    : null;
+                return (found.Key, sizeof(char) * (json?.Length ?? 0), await names.OfAsync(found.Address, token) with
+                {
+                    Bytes = found.Head.Value?.Length ?? found.Head.Chunks!.ValueBytes,
+                    Json = json,
+                });
+            }));
+    }
 
     private async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
         (StateAddress Address, RecordHead Head)[] found = await States
-            .ListAsync(FilterOf(call, hasKey: true), keysOnly: false, token: call.Token)
+            .ListAsync(FilterOf(call, await KeyOfAsync(call)), keysOnly: false, token: call.Token)
             .Select(one => (one.Address, RecordHead.Decode(one.Row.Key, one.Row.Value))).ToArrayAsync(call.Token);
         // A state in chunks may be too large to read first and count afterwards.
         await call.ReserveAsync(found.Sum(one => (long?)one.Head.Chunks?.ValueBytes ?? 0));
@@ -105,17 +150,27 @@ internal sealed class StateRoutes(Backend backend)
     private async Task ChangeAsync(Call call, ReadOnlyMemory<byte>? value)
     {
         var conditions = new Preconditions(call.Request);
-        StateFilter filter = FilterOf(call, hasKey: true);
-        StateKind kind = Only((await FindAsync(call)).Select(address => address.Kind))
+        byte[] key = await KeyOfAsync(call);
+        StateFilter filter = FilterOf(call, key);
+        StateKind kind = Only(await States.ListAsync(filter, keysOnly: true, token: call.Token)
+                .Select(row => row.Address.Kind).ToListAsync(call.Token))
             ?? Only(await States.KindsAsync(filter, call.Token).ToListAsync(call.Token))
             ?? throw Refusal.NotFound("No grain has such a state. /v1/state-types lists them.");
         RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(
-            new StateAddress(kind, filter.Key!).WithId(call.Bytes("type"), call.Bytes("key")), value,
+            new StateAddress(kind, filter.Key!).WithId(call.Bytes("type"), key), value,
             (version, isCleared) => conditions.Allow(isCleared ? 0 : version), call.Token);
         if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
         if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
         call.Response.StatusCode = StatusCodes.Status204NoContent;
     }
+
+    /// <param name="AppKey">Missing unless a silo knows the grain's class.</param>
+    private sealed record Spelling(string? AppKey = null);
+
+    /// <param name="Missing">The silos that have not answered, such as those of an older version.</param>
+    private sealed record SlowList(IReadOnlyList<SlowRow> Rows, string[] Missing);
+
+    private sealed record SlowRow(DateTimeOffset Time, double Milliseconds, string Operation, string Silo, StateRow State);
 }
 
 /// <summary>A kind of states, or one state. A part that is stored only in a shortened form is given in that form.
@@ -130,7 +185,15 @@ internal sealed record StateRow(string Name, string Provider, string Service)
 
     public string? KeyBase64 { get; init; }
 
+    /// <summary><c>string</c>, <c>integer</c> or <c>guid</c>; null unless a silo knows the grain's class.</summary>
+    public string? KeyKind { get; init; }
+
+    /// <summary>The key as the application writes it.</summary>
+    public string? AppKey { get; init; }
+
     public long? Bytes { get; init; }
+
+    public string? Json { get; init; }
 
     public static string NameOf(string part) => ProviderKeys.TextOf(part) ?? part;
 
@@ -142,12 +205,5 @@ internal sealed record StateRow(string Name, string Provider, string Service)
             Type = Wire.Text(type),
             TypeBase64 = Wire.Base64(type),
         };
-    }
-
-    public static async ValueTask<StateRow> OfAsync(StateAddress address, StateBrowser states, CancellationToken token)
-    {
-        (byte[]? type, byte[]? key) = await states.FindIdAsync(address, token);
-        key ??= ProviderKeys.Encode(address.Key);
-        return Of(address.Kind, type) with { Key = Wire.Text(key), KeyBase64 = Wire.Base64(key) };
     }
 }

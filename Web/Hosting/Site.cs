@@ -72,11 +72,13 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
     {
         var lifetime = endpoints.ServiceProvider.GetRequiredService<IHostApplicationLifetime>();
         var watch = new ClusterWatch(backend);
+        var names = new StateNames(backend, endpoints.ServiceProvider.GetRequiredService<ILogger<StateNames>>());
         return
         [
             .. new KeyRoutes(backend).All, TransactionRoute.Of(backend),
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
-            .. new StateRoutes(backend).All, .. new IndexRoutes(backend).All, .. new ProviderRoutes(backend).All,
+            .. new StateRoutes(backend, names).All, .. new IndexRoutes(backend, names).All,
+            .. new ProviderRoutes(backend, names).All,
             .. new ClusterRoutes(backend, watch).All, new ActivityRoute(backend, watch).Route,
             .. new ActionRoutes(backend, watch).All, new BackupRoute(backend).Route,
             MetricsRoute.Of(endpoints, lifetime),
