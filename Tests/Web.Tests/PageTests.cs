@@ -1,6 +1,5 @@
 using Deque.AxeCore.Playwright;
 using Microsoft.Playwright;
-using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
 using static Microsoft.Playwright.Assertions;
@@ -11,7 +10,7 @@ namespace Orleans.Raft.Web.Tests;
 /// Uses the page in a real browser. Its pictures go into the folder "pictures" beside this assembly. With
 /// ORLEANS_RAFT_PICTURE=1, it waits until the charts are full, and replaces the README's picture.
 /// </summary>
-public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
+public sealed partial class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
 {
     private const string Markup = "<img src=x onerror=alert(1)><b>bold</b>";
 
@@ -37,6 +36,7 @@ public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         await KillAndStartAsync();
         await SplitAsync();
         await EditAsync(shop);
+        await HandleBackgroundWorkAsync();
         await ShowMarkupAsync();
         await LookAtEveryViewAsync();
         Assert.Empty(_complaints);
@@ -76,11 +76,14 @@ public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         await ConfirmAsync("Kill");
         await Expect(node).ToContainClassAsync("failure");
         await Expect(_page.GetByText("node-2 is down, and all keys are still served")).ToBeVisibleAsync();
+        await Expect(_page.GetByText("node-2 went down").First).ToBeVisibleAsync();
         await CheckAsync("down");
 
         await Button("Start node-2").PressAsync("Enter");
         await ConfirmAsync("Start");
         await Expect(node).ToContainClassAsync("good");
+        await Expect(_page.GetByRole(AriaRole.Cell, new() { Name = "back", Exact = true }).First).ToBeVisibleAsync();
+        await Expect(Button("Drain node-2")).ToHaveCountAsync(0);
         await Expect(_page.GetByText("All is well")).ToBeVisibleAsync();
     }
 
@@ -97,26 +100,6 @@ public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         await Link("Groups").ClickAsync();
         await Expect(_page.GetByText("sessions/2", new() { Exact = true })).ToBeVisibleAsync();
         await Expect(_page.GetByText("It has given a part of its keys")).ToBeVisibleAsync();
-    }
-
-    private async Task EditAsync(Shop shop)
-    {
-        StateAddress state = Shop.AddressOf("account", "ada");
-        await shop.WriteAsync(state, """{"Id":9007199254740993,"Plan":"free, \"basic\": {}"}""");
-        foreach (string step in new[] { "Data", "account", "ada" }) await Link(step).ClickAsync();
-        await Button("Edit").ClickAsync();
-        ILocator text = Dialog.GetByRole(AriaRole.Textbox);
-        await text.FillAsync((await text.InputValueAsync()).Replace("free", "paid"));
-        await Button("Review").ClickAsync();
-        await ConfirmAsync("Save");
-        await Expect(_page.Locator("pre")).ToContainTextAsync("paid");
-        Assert.EndsWith("""
-            {
-              "Id": 9007199254740993,
-              "Plan": "paid, \"basic\": {}"
-            }
-            """, (await site.Cluster.Client.ReadAsync(state.RowKey))!.Text);
-        await CheckAsync("state");
     }
 
     private async Task ShowMarkupAsync()
@@ -141,7 +124,8 @@ public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         [
             ("overview", "Latest events"), ("groups", "5 groups"), ("heat", "Hottest keys"),
                 ("groups?group=g2", "Replicas"),
-            ("data", "Grain types"), ("data?show=streams", "Dead letters"),
+            ("data", "Grain types"), ("data?type=account", "States of account"), ("data?show=jobs", "Background jobs"),
+            ("data?show=streams", "Dead letters"),
         ];
         foreach ((string place, string heading) in views)
         {
@@ -155,6 +139,8 @@ public sealed class PageTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
             await _page.SetViewportSizeAsync(375, 700);
             await CheckAsync($"{heading}, dark and narrow");
             Assert.Equal(375, await _page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+            Assert.True(await _page.EvaluateAsync<bool>(
+                "[...document.querySelectorAll('.scrolls')].every(table => table.scrollWidth <= table.clientWidth)"), place);
             await _page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
             await _page.SetViewportSizeAsync(1280, 860);
         }

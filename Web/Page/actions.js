@@ -106,7 +106,7 @@ export function offerAction(name, title, bodyOf, ...fields) {
     plan: async (values) => (await post(path, { dryRun: true }, bodyOf(values))).text,
     run: async (values, report) => {
       let outcome = await post(path, {}, bodyOf(values));
-      while (outcome.status === "under-way" && report(`${outcome.text} (It goes on if you close this.)`)) {
+      while (outcome.status === "under-way" && report(`${outcome.text} (It continues if you close this.)`)) {
         await pause(FOLLOW_MILLISECONDS);
         outcome = await post(path, { repeat: true }, bodyOf(values));
       }

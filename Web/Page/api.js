@@ -16,6 +16,8 @@ export class Problem extends Error {
 export const NO_ANSWER = 0;
 
 const READ_MILLISECONDS = 15000;
+const LATELY_MILLISECONDS = 5000;
+const MOST_ANSWERS = 500;
 const TOKEN = `token ${location.pathname}`;
 
 /** The token lives as long as the browser's tab. @param {string} token */
@@ -27,6 +29,12 @@ export function useToken(token) {
 export function queryText(query) {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== null);
   return given.length === 0 ? "" : `?${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
+}
+
+/** An application's policy refuses without a text. @param {number} status @param {string | null} token */
+function refusalOf(status, token) {
+  if (status === 403) return "You are signed in, but lack the right for this. Use another token or account.";
+  return token ? "The token was not accepted. It may be wrong, or have expired." : "This needs a token or a sign-in.";
 }
 
 /** @param {string} path @param {Query} query @param {RequestInit} options */
@@ -46,12 +54,13 @@ export async function send(path, query = {}, options = {}) {
   }
   if (response.ok || response.status === 304) return response;
   // An application with cookies sends a caller to its sign-in page.
-  if (response.type === "opaqueredirect") throw new Problem(401, "Sign in as somebody who may do this.");
+  if (response.type === "opaqueredirect")
+    throw new Problem(401, "Sign in to the application, as somebody who has access to the store.");
   const problem = await response.json().catch(() => ({}));
   const isRefused = response.status === 401 || response.status === 403;
   throw new Problem(
     response.status,
-    problem.detail ?? (isRefused ? "You may not do this." : `The server has answered ${response.status}.`),
+    problem.detail ?? (isRefused ? refusalOf(response.status, token) : `The server has answered ${response.status}.`),
     changes && !isRefused && problem.outcome !== "not-written",
   );
 }
@@ -59,6 +68,26 @@ export async function send(path, query = {}, options = {}) {
 /** @param {string} path @param {Query} query @returns {Promise<any>} */
 export async function get(path, query = {}) {
   return (await send(path, query)).json();
+}
+
+/** @type {Map<string, {answer?: any, failure?: Error, dueAt: number}>} */
+const answers = new Map();
+
+/** The last answer to a request that may be slow, so that no view waits for it. It is repeated while a view asks.
+ * @param {string} path @param {Query} query @returns {{answer?: any, failure?: Error}} */
+export function lately(path, query = {}, milliseconds = LATELY_MILLISECONDS) {
+  const id = path + queryText(query);
+  const last = answers.get(id);
+  if (last && Date.now() < last.dueAt) return last;
+  if (answers.size > MOST_ANSWERS) answers.clear();
+  answers.set(id, { ...last, dueAt: Number.POSITIVE_INFINITY });
+  get(path, query)
+    .then(
+      (answer) => answers.set(id, { answer, dueAt: Date.now() + milliseconds }),
+      (failure) => answers.set(id, { failure, dueAt: Date.now() + 2 * LATELY_MILLISECONDS }),
+    )
+    .then(() => last || dispatchEvent(new Event("refresh")));
+  return last ?? {};
 }
 
 /** @param {string} path @param {Query} query @param {object} body @returns {Promise<any>} */

@@ -6,18 +6,33 @@ import { clock, duration } from "./format.js";
 import { badge, link, row, table } from "./parts.js";
 
 /** @type {Record<string, string>} */
-const TONES = { election: "warning", split: "reads", merge: "writes", move: "good" };
+const TONES = { down: "failure", back: "good", election: "warning", split: "reads", merge: "writes", move: "good" };
+
+/** @type {Record<string, string[]>} */
+const LANES = {
+  silos: ["down", "back"],
+  elections: ["election"],
+  splits: ["split"],
+  merges: ["merge"],
+  moves: ["move"],
+};
+const JOINED_MILLISECONDS = 30000;
 const KINDS = /** @type {const} */ (["reads", "writes"]);
 
-/** @param {number} milliseconds @param {import("./dom.js").Child} [middle] */
-export const timeAxis = (milliseconds, middle) =>
+/** @param {number} milliseconds */
+export const timeAxis = (milliseconds) =>
   h(
-    "figcaption",
-    { class: "row apart" },
-    h("span", {}, `${duration(milliseconds / 1000)} ago`),
-    middle,
+    "div",
+    { class: "x axis" },
+    [1, 0.5].map((share) => h("span", {}, `${duration((share * milliseconds) / 1000)} ago`)),
     h("span", {}, "now"),
   );
+
+/** The end of an axis: a round number whose half is round too. @param {number} peak */
+function roundUp(peak) {
+  const power = 10 ** Math.floor(Math.log10(peak));
+  return power * ([1, 2, 4, 6, 8].find((step) => step * power >= peak) ?? 10);
+}
 
 /** @param {string} label @param {string} viewBox @param {string} style @param {import("./dom.js").Child} content */
 export const drawing = (label, viewBox, style, content) =>
@@ -27,9 +42,10 @@ export const drawing = (label, viewBox, style, content) =>
  * @param {(value: number) => string} format */
 export function chart(title, activity, measure, format) {
   const series = KINDS.map((kind) => activity.slices.map((slice) => (slice && measure(slice[kind])) ?? 0));
-  const top = Math.max(...series.flat());
+  const peak = Math.max(...series.flat());
+  const top = roundUp(peak || 1);
   const lines = series.map((values, position) => {
-    const points = values.map((value, x) => `${x},${(99 - (95 * value) / (top || 1)).toFixed(1)}`).join(" ");
+    const points = values.map((value, x) => `${x},${(100 - (100 * value) / top).toFixed(1)}`).join(" ");
     return svg(
       "g",
       { class: KINDS[position] },
@@ -43,9 +59,17 @@ export function chart(title, activity, measure, format) {
     h("div", { class: "row apart" }, h("h2", {}, title), row(KINDS.map((kind) => badge(kind, kind)))),
     h(
       "figure",
-      {},
-      drawing(`${title}, at most ${format(top)}`, `0 0 ${SLICES - 1} 100`, "chart", lines),
-      timeAxis(SLICES * activity.sliceMilliseconds, h("span", {}, `peak ${format(top)}`)),
+      { class: "plot" },
+      h(
+        "div",
+        { class: "y axis" },
+        [top, top / 2, 0].map((value) => h("span", {}, format(value))),
+      ),
+      drawing(`${title}, at most ${format(peak)}`, `0 0 ${SLICES - 1} 100`, "chart", [
+        svg("path", { class: "grid", d: `M0,50 H${SLICES - 1} M${(SLICES - 1) / 2},0 V100` }),
+        lines,
+      ]),
+      timeAxis(SLICES * activity.sliceMilliseconds),
     ),
   );
 }
@@ -53,15 +77,17 @@ export function chart(title, activity, measure, format) {
 /** @param {GroupEvent[]} events @param {number} now */
 export function timeline(events, now) {
   const span = Math.max(120000, now - (events[0]?.time ?? now));
-  const marks = Object.entries(TONES).map(([kind, tone], lane) =>
-    svg("path", {
-      class: `mark ${tone}`,
-      d:
-        events
-          .filter((event) => event.kind === kind)
-          .map((event) => `M${(990 - (980 * (now - event.time)) / span).toFixed(1)},${lane + 0.5}h0.01`)
-          .join("") || "M0,0",
-    }),
+  const marks = Object.values(LANES).flatMap((kinds, lane) =>
+    kinds.map((kind) =>
+      svg("path", {
+        class: `mark ${TONES[kind]}`,
+        d:
+          events
+            .filter((event) => event.kind === kind)
+            .map((event) => `M${(990 - (980 * (now - event.time)) / span).toFixed(1)},${lane + 0.5}h0.01`)
+            .join("") || "M0,0",
+      }),
+    ),
   );
   return h(
     "figure",
@@ -69,11 +95,33 @@ export function timeline(events, now) {
     h(
       "ol",
       { class: "lanes" },
-      Object.keys(TONES).map((kind) => h("li", {}, `${kind}s`)),
+      Object.keys(LANES).map((name) => h("li", {}, name)),
     ),
-    drawing(`A timeline of ${events.length} events`, "0 0 1000 4", "chart", marks),
+    drawing(`A timeline of ${events.length} events`, "0 0 1000 5", "chart", marks),
     timeAxis(span),
   );
+}
+
+/** The events of groups and of silos, the oldest first.
+ * @param {Cluster} cluster @param {GroupEvent[]} ofGroups @returns {GroupEvent[]} */
+export const withSilos = (cluster, ofGroups) =>
+  [...ofGroups, ...(cluster.events ?? [])].sort((one, other) => one.time - other.time);
+
+/** One failure causes many elections, which would push everything else off a short list. @param {GroupEvent[]} events */
+export function joinElections(events) {
+  /** @type {GroupEvent[][]} */
+  const runs = [];
+  for (const event of events) {
+    const last = runs.at(-1);
+    const isNear = last?.[0].kind === "election" && event.time - last[0].time < JOINED_MILLISECONDS;
+    if (event.kind === "election" && isNear) last.push(event);
+    else runs.push([event]);
+  }
+  return runs.map((run) => {
+    const { time, kind } = run[run.length - 1];
+    const groups = new Set(run.map((event) => event.group)).size;
+    return groups > 1 ? { time, kind, text: `${groups} groups have elected a leader.` } : run[run.length - 1];
+  });
 }
 
 /** @param {GroupEvent[]} events @param {number} count */
@@ -82,10 +130,12 @@ export const latest = (events, count) =>
     "Latest events",
     events.slice(-count).reverse(),
     {
-      Time: (event) => clock(event.time),
-      Group: (event) => link(event.group, "groups", { group: event.group }),
+      Time: (event) => h("time", {}, clock(event.time)),
       Kind: (event) => badge(TONES[event.kind], event.kind),
-      "What happened": (event) => event.text,
+      "What happened": (event) => [
+        event.group && [link(event.group, "groups", { group: event.group }), ": "],
+        event.text,
+      ],
     },
     "Nothing has happened yet.",
   );

@@ -2,15 +2,18 @@
 
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
-import { bytesOf, date, duration, number, size } from "./format.js";
+import { h } from "./dom.js";
+import { bytesOf, date, duration, number, show, size } from "./format.js";
+import { indexes } from "./indexes.js";
+import { jobs, moves } from "./jobs.js";
 import { keys } from "./keys.js";
-import { address, button, card, code, pager, quiet, table, tabs } from "./parts.js";
-import { indexes, states } from "./states.js";
+import { address, button, card, pager, quiet, row, table, tabs } from "./parts.js";
+import { keyOf, states } from "./states.js";
 
-const PARTS = { states, indexes, reminders, streams, locks, moves, keys };
+const PARTS = { states, indexes, reminders, streams, locks, jobs, moves, keys };
 
-/** @param {Cluster} _ @param {Place} place */
-export async function data(_, place) {
+/** @param {Cluster} cluster @param {Place} place */
+export async function data(cluster, place) {
   const parts = Object.entries(PARTS);
   const [shown, view] = parts.find(([name]) => name === place.show) ?? parts[0];
   return [
@@ -18,13 +21,13 @@ export async function data(_, place) {
       "Kinds of data",
       parts.map(([name]) => [name[0].toUpperCase() + name.slice(1), address("data", { show: name }), name === shown]),
     ),
-    await view(place),
+    await view(place, cluster),
   ];
 }
 
 /** @param {Place} place */
 async function reminders(place) {
-  /** @type {{rows: {name: string, due: string, periodSeconds: number}[], next?: string}} */
+  /** @type {{rows: {name: string, due: string, periodSeconds: number, appKey?: string}[], next?: string}} */
   const { rows, next } = await get("reminders", { after: place.after, limit: 50 });
   return card(
     "Reminders",
@@ -32,7 +35,7 @@ async function reminders(place) {
       "Reminders",
       rows,
       {
-        Grain: (reminder) => code(`${bytesOf(reminder, "type")}/${bytesOf(reminder, "key")}`),
+        Grain: (reminder) => h("code", {}, `${show(bytesOf(reminder, "type"))}/${keyOf(reminder)}`),
         Name: (reminder) => reminder.name,
         Due: (reminder) => date(reminder.due),
         Every: (reminder) => duration(reminder.periodSeconds),
@@ -44,9 +47,15 @@ async function reminders(place) {
   );
 }
 
+/** @param {DeadLetter} letter @param {"Resend" | "Discard"} verb */
+function act({ service, provider, queue, id, stream }, verb) {
+  const body = () => ({ service, provider, queue, id });
+  return button(verb, () => offerAction(`${verb.toLowerCase()}-letter`, `${verb} an event of ${stream}`, body), stream);
+}
+
 async function streams() {
   /** @type {[{rows: {provider: string, number: number, silo: string, lagSeconds: number, behind: number, bytes: number, deadLetters: number}[]},
-   *   {rows: {time: string, provider: string, stream: string, subscriber: string, reason: string}[]}]} */
+   *   {rows: DeadLetter[]}]} */
   const [queues, letters] = await Promise.all([get("streams"), get("dead-letters", { limit: 50 })]);
   return [
     card(
@@ -75,6 +84,7 @@ async function streams() {
           Stream: (letter) => `${letter.provider} ${letter.stream}`,
           Subscriber: (letter) => letter.subscriber,
           Reason: (letter) => letter.reason,
+          Action: (letter) => row(act(letter, "Resend"), act(letter, "Discard")),
         },
         "There are none.",
       ),
@@ -96,37 +106,5 @@ async function locks(place) {
       table("Elected leaders", elected.rows, cells, "No application has elected one."),
       elected.next && quiet("These are the first 1,000."),
     ),
-  ];
-}
-
-async function moves() {
-  /** @type {{rows: {storage: string, service: string, stage: string, copy: string,
-   *   counts: {name: string, count: number}[], problems: string[]}[]}} */
-  const { rows } = await get("moves");
-  /** @param {typeof rows[0]} move */
-  const finish = ({ storage, service }) => offerAction("finish-move", "Finish the move", () => ({ storage, service }));
-  const problems = rows.flatMap((move) => move.problems.map((text) => ({ storage: move.storage, text })));
-  return [
-    card(
-      "Moves from other providers",
-      table(
-        "Moves from other providers",
-        rows,
-        {
-          Storage: (move) => `${move.storage} (${move.service})`,
-          Stage: (move) => move.stage,
-          Copy: (move) => move.copy,
-          Rows: (move) => move.counts.map(({ name, count }) => `${number(count)} ${name}`).join(", "),
-          Action: (move) =>
-            move.stage === "moving" && move.copy === "complete" ? button("Finish", () => finish(move)) : "",
-        },
-        "No grain storage moves.",
-      ),
-    ),
-    problems.length > 0 &&
-      card(
-        "Problems",
-        table("Problems", problems, { Storage: (one) => one.storage, Problem: (one) => one.text }, "There are none."),
-      ),
   ];
 }

@@ -54,7 +54,8 @@ export function patch(parent, content) {
 function patchElement(old, wanted) {
   for (const name of new Set([...old.getAttributeNames(), ...wanted.getAttributeNames()])) {
     const value = wanted.getAttribute(name);
-    if (value === old.getAttribute(name)) continue;
+    // A person opens and closes the branches of a tree.
+    if (value === old.getAttribute(name) || name === "open") continue;
     if (value === null) old.removeAttribute(name);
     else if (name === "style" && old instanceof HTMLElement) old.style.cssText = value;
     else old.setAttribute(name, value);

@@ -30,6 +30,12 @@ export function duration(seconds) {
   return seconds < 172800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86400)} days`;
 }
 
+/** @param {string | undefined} time @param {string} now */
+export const ago = (time, now) => (time ? `${duration((Date.parse(now) - Date.parse(time)) / 1000)} ago` : UNKNOWN);
+
+/** @param {number} many @param {string} noun */
+export const count = (many, noun) => `${many.toLocaleString("en")} ${noun}${many === 1 ? "" : "s"}`;
+
 /** @param {string} text */
 function encode(text) {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
@@ -55,6 +61,9 @@ export function show(bytes) {
     return bytes.replace(/[^ -~]|\\(?=x)/g, escapes);
   }
 }
+
+/** Like show, for text. @param {string} text */
+export const visible = (text) => show(encode(text));
 
 /** The reverse of show. @param {string} text */
 export function typed(text) {

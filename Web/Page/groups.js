@@ -3,7 +3,7 @@
 import { offerAction } from "./actions.js";
 import { readActivity } from "./activity.js";
 import { Problem, get } from "./api.js";
-import { latest, timeline } from "./charts.js";
+import { latest, timeline, withSilos } from "./charts.js";
 import { h } from "./dom.js";
 import { bytesOf, number, size, typed } from "./format.js";
 import {
@@ -35,16 +35,19 @@ const ORDERS = [
 export async function groups(cluster, place) {
   const [view, events] = await Promise.all([
     place.group ? one(cluster, place.group) : all(cluster, place),
-    history(place),
+    history(cluster, place),
   ]);
-  return [view, card("Elections, splits, merges and moves", events)];
+  return [view, card("Events", events)];
 }
 
-/** @param {Place} place */
-async function history(place) {
+/** @param {Cluster} cluster @param {Place} place */
+async function history(cluster, place) {
   try {
     const activity = await readActivity("minutes", false);
-    const events = activity.events.filter((event) => !place.group || event.group === place.group);
+    const events = withSilos(
+      cluster,
+      activity.events.filter((event) => !place.group || event.group === place.group),
+    );
     return [timeline(events, activity.time), latest(events, 12)];
   } catch (failure) {
     if (failure instanceof Problem) return quiet(failure.message);

@@ -1,9 +1,10 @@
 // Where the load is: time runs across, and keys run down in their order.
 
 import { SLICES, readActivity } from "./activity.js";
+import { lately } from "./api.js";
 import { drawing, timeAxis } from "./charts.js";
 import { h, svg } from "./dom.js";
-import { bytesOf, number, show } from "./format.js";
+import { bytesOf, number, show, typed, visible } from "./format.js";
 import { address, card, code, columns, link, quiet, row, table, tabs } from "./parts.js";
 
 /** @typedef {{key: string, column: number, perSecond: number}} Sample */
@@ -13,6 +14,11 @@ const BANDS = 48;
 const MOST_LABELS = 24;
 const SHADES = 10;
 const HOTTEST = 10;
+const SPELLING_MILLISECONDS = 60000;
+const GRAINS = "~orleans/grains/";
+
+/** Where the application's keys, the providers' folders, the states and the further folders begin. */
+const PARTS = ["", "~orleans/", GRAINS, "~orleans/grains0"];
 const SPANS = { minutes: "2 minutes", hour: "Hour", day: "Day" };
 
 /** The keys of a state, and of the rows beside it. */
@@ -69,7 +75,7 @@ export async function heat(_, place) {
       row(
         quiet([
           "The figures are estimated from a sample of the requests. ",
-          activity.missing.length > 0 && `These silos have not told theirs: ${activity.missing.join(", ")}.`,
+          activity.missing.length > 0 && `These silos have not sent theirs: ${activity.missing.join(", ")}.`,
         ]),
       ),
     ),
@@ -105,7 +111,14 @@ export async function heat(_, place) {
 /** @param {string} rowKey */
 function grainLink(rowKey) {
   const [service, provider, type, name, key] = (STATE.exec(rowKey) ?? []).slice(1).map(unescaped);
-  return link(code(`${type}/${key}`), "data", { service, provider, name, type: show(type), key: show(key) });
+  const spelling = lately(
+    "app-key",
+    { typeBase64: btoa(typed(show(type))), keyBase64: btoa(typed(show(key))) },
+    SPELLING_MILLISECONDS,
+  );
+  const appKey = spelling.answer?.appKey;
+  const text = h("code", {}, `${show(type)}/${appKey === undefined ? show(key) : visible(appKey)}`);
+  return link(text, "data", { service, provider, name, type: show(type), key: show(key) });
 }
 
 /** @param {Sample[]} samples @param {number} slices @returns {[string, number][]} */
@@ -130,10 +143,14 @@ function bandsOf(samples) {
     runs[runs.length - 1].keys.push(key);
   }
   if (runs.length > MOST_LABELS) {
-    runs = cut(runs, MOST_LABELS).map((some) => ({
-      label: `${some[0].label} …`,
-      keys: some.flatMap((run) => run.keys),
-    }));
+    // Many other prefixes must not take the labels of the grain types.
+    const parts = Map.groupBy(runs, ({ keys }) => PARTS.findLast((start) => keys[0] >= start));
+    runs = [...parts].flatMap(([start, all]) =>
+      cut(all, start === GRAINS || parts.size === 1 ? MOST_LABELS : MOST_LABELS / 3).map((some) => ({
+        label: some.length > 1 ? `${some[0].label} …` : some[0].label,
+        keys: some.flatMap((run) => run.keys),
+      })),
+    );
   }
   return runs.map(({ label, keys }) =>
     cut(keys, Math.max(2, Math.round((BANDS * keys.length) / byKey.size))).map((some) => {
@@ -181,16 +198,19 @@ function map(labels, kind, milliseconds) {
     .map((d, shade) => svg("path", { d: d || "M0,0", "fill-opacity": (shade + 1) / SHADES }));
   return h(
     "figure",
-    { class: "banded" },
+    { class: "banded", style: `--bands:${y}` },
     h(
       "ol",
       { class: "bands" },
-      labels.map(([band], position) => h("li", { style: `flex-grow:${heights[position]}` }, band.label)),
+      labels.map(([band], position) =>
+        h("li", { style: `flex-grow:${heights[position]}`, title: band.label }, band.label),
+      ),
     ),
     drawing(`The ${kind} by key and time. The tables below name the hottest.`, `0 0 ${SLICES} ${y}`, `heat ${kind}`, [
       cells,
       titles,
     ]),
-    timeAxis(milliseconds, h("span", {}, `full colour: ${number(top)} per second`)),
+    timeAxis(milliseconds),
+    h("figcaption", {}, `Full colour is ${number(top)} per second.`),
   );
 }

@@ -69,7 +69,7 @@ async function refresh() {
     const content = name === "sign-in" ? signIn() : await view.render(cluster, place);
     if (own !== turn) return;
     // Typed text must not pass from one view's fields to another's.
-    const shown = [name, place.show, place.type, place.index].join();
+    const shown = [name, place.show, place.type, place.index, place.key, place.appKey].join();
     if (main.dataset.view !== shown) main.replaceChildren();
     main.dataset.view = shown;
     patch(main, content);

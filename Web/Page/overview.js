@@ -2,11 +2,12 @@
 
 import { offerAction, offerBackup } from "./actions.js";
 import { readActivity } from "./activity.js";
-import { Problem } from "./api.js";
-import { chart, latest } from "./charts.js";
+import { Problem, lately } from "./api.js";
+import { chart, joinElections, latest, withSilos } from "./charts.js";
 import { h } from "./dom.js";
-import { date, duration, milliseconds, number, size } from "./format.js";
-import { badge, button, card, columns, facts, link, notice, quiet, row } from "./parts.js";
+import { ago, bytesOf, clock, date, milliseconds, number, show, size } from "./format.js";
+import { badge, button, card, columns, facts, link, notice, quiet, row, table } from "./parts.js";
+import { census, countOf, keyOf, stateLink } from "./states.js";
 
 const MOST_SQUARES = 60;
 
@@ -32,8 +33,43 @@ export async function overview(cluster) {
       { class: "columns", "aria-label": "Silos" },
       cluster.nodes.map((node) => silo(node, cluster)),
     ),
-    columns(card("Latest events", isKnown && latest(activity.events, 4)), backups(cluster)),
+    columns(
+      card("Latest events", latest(joinElections(withSilos(cluster, isKnown ? activity.events : [])), 6)),
+      backups(cluster),
+    ),
+    slowest(),
   ];
+}
+
+function slowest() {
+  /** @type {{answer?: {rows: SlowRequest[], missing: string[]}, failure?: Error}} */
+  const { answer, failure } = lately("slow-requests");
+  return card(
+    "Slowest requests",
+    answer
+      ? table(
+          "Slowest requests",
+          answer.rows,
+          {
+            Grain: ({ state }) => stateLink(state, `${show(bytesOf(state, "type"))}/${keyOf(state)}`),
+            Request: (one) => `${one.operation} ${one.state.name}`,
+            Took: (one) => milliseconds(one.milliseconds),
+            Silo: (one) => one.silo,
+            Time: (one) => clock(one.time),
+          },
+          "No grain has waited 5 ms or more for its state in the last five minutes.",
+        )
+      : quiet(failure ? `They are unknown. ${failure.message}` : "Asking the silos…"),
+    answer && answer.missing.length > 0 && quiet(`These silos have not sent theirs: ${answer.missing.join(", ")}.`),
+  );
+}
+
+/** A store without grain states has only keys to count. @param {Cluster} cluster */
+function contents(cluster) {
+  const { answer } = census();
+  return answer?.rows.length === 0 && !answer.hasOldKeys
+    ? { Keys: number(cluster.keys) }
+    : { "Grain states": countOf()?.text ?? "–" };
 }
 
 /** @param {Cluster} cluster @param {Slice | undefined} now */
@@ -42,11 +78,9 @@ function tiles(cluster, now) {
     "Writes per second": number(Math.round(now?.writes.perSecond ?? 0)),
     "Reads per second": number(Math.round(now?.reads.perSecond ?? 0)),
     "Write latency, p50": milliseconds(now?.writes.p50Milliseconds),
-    Keys: number(cluster.keys),
+    ...contents(cluster),
     Data: size(cluster.bytes),
-    "Last backup": cluster.backup.time
-      ? `${duration((Date.parse(cluster.time) - Date.parse(cluster.backup.time)) / 1000)} ago`
-      : "none",
+    "Last backup": cluster.backup.time ? ago(cluster.backup.time, cluster.time) : "none",
   };
   return h(
     "dl",
@@ -95,7 +129,10 @@ function silo(node, cluster) {
       ["Runs on", node.silo],
     ]),
     (node.problem ?? health?.notice) && notice(node.problem ? "failure" : "warning", node.problem ?? health?.notice),
-    row(node.state === "draining" ? act("undrain", "Undrain") : act("drain", "Drain"), cluster.hasFaults && faults),
+    row(
+      node.state === "draining" ? act("undrain", "Undrain") : !node.whyNoDrain && act("drain", "Drain"),
+      cluster.hasFaults && faults,
+    ),
   );
 }
 
@@ -109,7 +146,7 @@ function backups(cluster) {
       ? facts([
           ["Last good one", date(time)],
           ["Size", size(bytes)],
-          ["Place", place],
+          ["Destination", place],
         ])
       : quiet(scheduled ? "There is no good backup yet." : "No backups are scheduled."),
     row(button("Back up", () => offerBackup(cluster))),

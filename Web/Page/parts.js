@@ -32,6 +32,11 @@ export const notice = (tone, text) => h("p", { class: `notice ${tone}` }, text);
 /** @param {string} tone @param {Child} text */
 export const badge = (tone, text) => h("span", { class: `badge ${tone}` }, text);
 
+/** Without a total, the bar only shows that work is under way.
+ * @param {string} text @param {number} [done] @param {number} [total] */
+export const progress = (text, done, total) =>
+  h("label", {}, h("progress", total ? { value: done, max: total } : {}), text);
+
 /** @param {string} text @param {() => unknown} onclick @param {string} [target] What it acts on, for screen readers. */
 export const button = (text, onclick, target) =>
   h("button", { type: "button", onclick, "aria-label": target && `${text} ${target}` }, text);
@@ -48,23 +53,24 @@ export const facts = (pairs) =>
     pairs.filter(([, value]) => value !== undefined).map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]),
   );
 
-/** @template T @param {string} title @param {T[]} rows @param {Record<string, (row: T) => Child>} cells
+/** @template T @param {string} title @param {T[]} rows @param {Record<string, (row: T) => Child> | [string, (row: T) => Child][]} cells
  * @param {string} none What to say instead of an empty table. */
 export function table(title, rows, cells, none) {
   if (rows.length === 0) return quiet(none);
+  const all = Array.isArray(cells) ? cells : Object.entries(cells);
   return h(
     "div",
     { class: "scrolls", tabindex: 0, role: "group", "aria-label": title },
     h(
       "table",
-      {},
+      { class: all.length > 3 && "wide" },
       h(
         "thead",
         {},
         h(
           "tr",
           {},
-          Object.keys(cells).map((name) => h("th", { scope: "col" }, name)),
+          all.map(([name]) => h("th", { scope: "col" }, name)),
         ),
       ),
       h(
@@ -74,7 +80,7 @@ export function table(title, rows, cells, none) {
           h(
             "tr",
             {},
-            Object.values(cells).map((cell) => h("td", {}, cell(one))),
+            all.map(([name, cell]) => h("td", { "data-name": name }, cell(one))),
           ),
         ),
       ),

@@ -8,6 +8,7 @@ interface Cluster {
   bytes?: number;
   nodes: ClusterNode[];
   hasFaults: boolean;
+  events?: GroupEvent[];
   backup: { scheduled: boolean; time?: string; bytes?: number; place?: string; failure?: string };
 }
 
@@ -21,6 +22,7 @@ interface ClusterNode {
   zone?: string;
   silo?: string;
   problem?: string;
+  whyNoDrain?: string;
   health?: {
     version: string;
     diskFreeBytes?: number;
@@ -59,7 +61,8 @@ interface Slice {
 interface GroupEvent {
   time: number;
   kind: string;
-  group: string;
+  /** Missing for the event of a silo. */
+  group?: string;
   text: string;
 }
 
@@ -76,7 +79,45 @@ interface StateName {
   name: string;
   provider: string;
   service: string;
+  keyKind?: string;
+  appKey?: string;
   bytes?: number;
+  json?: string;
+}
+
+interface Census {
+  rows: { kind: StateName; count: number; estimated: boolean }[];
+  hasOldKeys: boolean;
+}
+
+interface SlowRequest {
+  time: string;
+  milliseconds: number;
+  operation: string;
+  silo: string;
+  state: StateName;
+}
+
+interface StateIndex {
+  name: string;
+  class: string;
+  service: string;
+  unique: boolean;
+  stage: string;
+  visited: number;
+  problems: string[];
+  kinds: StateName[];
+}
+
+interface DeadLetter {
+  service: string;
+  provider: string;
+  queue: number;
+  id: string;
+  time: string;
+  stream: string;
+  subscriber: string;
+  reason: string;
 }
 
 /** The parameters after the view's name in the page's address. */

@@ -1,0 +1,101 @@
+// Shows the values of a state: in a few words for a table, or whole as a tree.
+
+import { h } from "./dom.js";
+import { count, size, visible } from "./format.js";
+import { entriesOf, headOf, isInsideExact, itemsOf, pairsOf, textOf, wrappedIn } from "./json.js";
+import { quiet } from "./parts.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+/** @typedef {import("./json.js").Entry} Entry */
+/** @typedef {import("./json.js").State} State */
+/** @typedef {import("./json.js").Value} Value */
+
+const MOST_ENTRIES = 200;
+const MOST_LINES = 3000;
+const MOST_LETTERS = 2000;
+const OPEN_ENTRIES = 12;
+const OPEN_DEPTH = 2;
+
+export const DEFAULT_NOTE = "“default” stands for zero, false or null, whichever the member's type has.";
+
+/** @param {string} text @param {string} [title] */
+const remark = (text, title) => h("span", { class: "quiet", title }, text);
+
+/** @param {string} text @param {number} most */
+const cut = (text, most) => (text.length > most ? `${visible(text.slice(0, most))}…` : visible(text));
+
+/** @param {Value} value The size of a value that is stored in Base64. */
+function binarySize(value) {
+  const base64 = /^(\$binary$|System\.Byte\[\],)/.test(headOf(value, "$type") ?? "") && textOf(wrappedIn(value));
+  return typeof base64 === "string" ? Math.floor((base64.replace(/=+$/, "").length * 3) / 4) : undefined;
+}
+
+/** @param {Value} value */
+const unwrapped = (value) => (binarySize(value) === undefined ? (wrappedIn(value) ?? value) : value);
+
+/** @param {Value} value */
+const hasEntries = (value) =>
+  value.kind !== "leaf" &&
+  binarySize(value) === undefined &&
+  headOf(value, "$ref") === undefined &&
+  entriesOf(value).length > 0;
+
+/** @param {State} state @param {Value | undefined} stored @param {number} letters @returns {Child} */
+export function summary(state, stored, letters) {
+  if (!stored) return remark("default", "Zero, false or null");
+  const value = unwrapped(stored);
+  if (value.kind === "leaf") return textOf(value) === "" ? remark("empty") : cut(textOf(value) ?? value.token, letters);
+  if (binarySize(value) !== undefined) return remark(`binary, ${size(binarySize(value))}`);
+  if (headOf(value, "$type") === "$same") return remark("the list that holds this");
+  const first = state.byId.get(headOf(value, "$ref") ?? "");
+  if (first) return remark(`same as ${cut(first.path.replaceAll("/$values", "").slice(1), letters) || "the state"}`);
+  const entries = entriesOf(value);
+  if (itemsOf(value)) return remark(count(entries.length, "item"));
+  if (pairsOf(value)?.length) return remark(count(entries.length >> 1, "pair"));
+  const leaves = entries.filter((entry) => entry.value?.kind === "leaf").slice(0, 8);
+  const text = leaves.map(({ name, value }) => `${name}: ${textOf(value) ?? value?.token}`).join(", ");
+  return remark(text ? cut(text, Math.min(letters, 60)) : entries.length > 0 ? "…" : "empty");
+}
+
+/** @param {State} state @param {(entry: Entry) => void} edit */
+export function tree(state, edit) {
+  let linesLeft = MOST_LINES;
+
+  /** @param {Entry} entry @param {number} depth @returns {Child} */
+  function line(entry, depth) {
+    const value = entry.value && unwrapped(entry.value);
+    const name = h("span", { class: "name" }, cut(entry.name, 200));
+    if (value && hasEntries(value)) {
+      const open = depth < OPEN_DEPTH && entriesOf(value).length <= OPEN_ENTRIES;
+      return h("details", { open }, h("summary", {}, name, summary(state, value, 60)), branch(value, depth + 1));
+    }
+    const isEditable = (!entry.value || entry.value.kind === "leaf") && !isInsideExact(state, entry);
+    const change = h(
+      "button",
+      { type: "button", onclick: () => edit(entry), "aria-label": `Edit ${entry.name}` },
+      "Edit",
+    );
+    return h("div", {}, name, h("span", { class: "value" }, summary(state, value, MOST_LETTERS)), isEditable && change);
+  }
+
+  /** @param {Value} owner @param {number} depth */
+  function branch(owner, depth) {
+    const entries = entriesOf(owner);
+    const shown = entries.slice(0, depth === 0 ? MOST_LINES : Math.max(0, Math.min(MOST_ENTRIES, linesLeft)));
+    linesLeft -= shown.length;
+    return h(
+      "ul",
+      {},
+      shown.map((entry) => h("li", {}, line(entry, depth))),
+      shown.length < entries.length && h("li", {}, quiet(`${entries.length - shown.length} more are in the raw JSON.`)),
+    );
+  }
+
+  const root = unwrapped(state.root);
+  return h(
+    "div",
+    { class: "tree", role: "group", "aria-label": "The state" },
+    hasEntries(root) ? branch(root, 0) : summary(state, root, MOST_LETTERS),
+    state.text.includes('"$defaults"') && quiet(DEFAULT_NOTE),
+  );
+}
