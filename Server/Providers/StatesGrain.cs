@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Runtime.Placement;
 
@@ -81,9 +82,12 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
 
         async Task<SlowList> ListOfAsync(ClusterMember silo)
         {
+            // An older silo would log an error for each call.
+            if (ServiceProvider.GetService<SiloVersions>()?.Levels.GetValueOrDefault(silo.SiloAddress)
+                <= KnowsVersionsAttribute.LastImmediate) return new(silo.Name, Requests: null);
             try
             {
-                // Orleans places the grain elsewhere if that silo is too old to have it.
+                // Orleans places the grain elsewhere if that silo does not have its class.
                 return await GrainOn(silo).ListSlow(cancellationToken).WaitAsync(ListTimeout, cancellationToken)
                     is [var list] && list.Silo == silo.Name ? list : new(silo.Name, Requests: null);
             }

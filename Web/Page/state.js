@@ -14,6 +14,10 @@ import { tree } from "./tree.js";
 /** A browser is slow with more text than this. */
 const MOST_SHOWN_BYTES = 1 << 20;
 
+const OLD_SILO =
+  " A silo older than 0.4.0 may make this change, and does not adjust $defaults. The grain then ignores a zero, " +
+  "false or null that $defaults does not name, and any other value that it does name.";
+
 /** @param {Place} place */
 export const queryOf = ({ type, name, provider, service }) => ({
   typeBase64: btoa(typed(type ?? "")),
@@ -85,8 +89,8 @@ function editValue({ title, consequence, save }, state, entry) {
   });
 }
 
-/** @param {Place} place */
-export async function state(place) {
+/** @param {Place} place @param {Cluster} cluster */
+export async function state(place, cluster) {
   const { typeBase64 } = queryOf(place);
   const keyBase64 = place.key === undefined ? undefined : btoa(typed(place.key));
   const query = { ...queryOf(place), keyBase64, appKey: place.appKey };
@@ -112,7 +116,12 @@ export async function state(place) {
     await send("state", query, { method, body, headers: { "If-Match": version } });
     return "Done.";
   };
-  const target = { title, consequence, save: (/** @type {string} */ json) => change("PUT", json) };
+  const hasOldSilo = cluster.nodes.some((node) => /^0\.[0-3]\./.test(node.health?.version ?? ""));
+  const target = {
+    title,
+    consequence: consequence + (hasOldSilo ? OLD_SILO : ""),
+    save: (/** @type {string} */ json) => change("PUT", json),
+  };
   const clear = () =>
     offer({
       title: `Delete ${title}`,

@@ -42,10 +42,10 @@ export function countOf(kinds) {
   return { count, text: rows.some((one) => one.estimated) ? `≈ ${number(count)}` : count.toLocaleString("en") };
 }
 
-/** @param {Place} place */
-export function states(place) {
+/** @param {Place} place @param {Cluster} cluster */
+export function states(place, cluster) {
   if (place.type === undefined) return types();
-  return (place.key ?? place.appKey) === undefined ? list(place) : state(place);
+  return (place.key ?? place.appKey) === undefined ? list(place) : state(place, cluster);
 }
 
 async function types() {
