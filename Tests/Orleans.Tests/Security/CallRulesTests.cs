@@ -25,6 +25,8 @@ public sealed class CallRulesTests
             .Select(method => method.DeclaringType!.Name).Distinct().Order());
         Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
             .Where(method => !CallRules.IsData(typeof(IKvGrain), method)));
+        Assert.DoesNotContain(StoreMethods,
+            method => method.DeclaringType!.Name == "IStatesGrain" && !CallRules.IsData(method.DeclaringType, method.Name));
     }
 
     /// <summary>
