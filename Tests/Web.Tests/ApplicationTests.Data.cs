@@ -51,6 +51,18 @@ public sealed partial class ApplicationTests
         Assert.Equal(read, $"{state.Open} {state.Count} {state.Limit} {state.Note} {state.Wait.Days}");
     }
 
+    [Theory]
+    [InlineData("""{"Day":"Sunday","Fee":{"Amount":0},"Count":null}""", "Sunday 0 0")]
+    [InlineData("""{"Day":"Sunday","Fee":{"Amount":0},"$defaults":"Day,Fee"}""", "Sunday 0 5")]
+    [InlineData("""{"Day":"Friday","Fee":{"Amount":3},"$defaults":"Day,Fee"}""", "Friday 3 5")]
+    public async Task An_edit_takes_effect_in_a_struct_and_through_a_converter(string edited, string read)
+    {
+        await Ledger(8).Write(new Ledger());
+        Assert.Equal("204", (await Api.SendAsync("PUT /raft/v1/state?type=ledger&key=6", edited)).Result);
+        Ledger state = await Ledger(6).Read();
+        Assert.Equal(read, $"{state.Day} {state.Fee.Amount} {state.Count}");
+    }
+
     [Fact]
     public async Task A_state_that_is_saved_unchanged_keeps_every_byte()
     {
@@ -137,6 +149,19 @@ public sealed class Ledger
 
     [Id(8)]
     public object? Any { get; set; }
+
+    [Id(9), Newtonsoft.Json.JsonConverter(typeof(Newtonsoft.Json.Converters.StringEnumConverter))]
+    public DayOfWeek Day { get; set; } = DayOfWeek.Monday;
+
+    [Id(10)]
+    public Fee Fee { get; set; } = new() { Amount = 5 };
+}
+
+[GenerateSerializer]
+public record struct Fee
+{
+    [Id(0)]
+    public int Amount { get; set; }
 }
 
 public interface ILedgerGrain : IGrainWithIntegerKey

@@ -21,7 +21,7 @@ public sealed partial class PageTests
         await shop.WriteAsync(state, Account);
         foreach (string step in new[] { "Data", "account" }) await Link(step).ClickAsync();
         await Expect(_page.GetByRole(AriaRole.Columnheader))
-            .ToHaveTextAsync(["Key", "Id", "Plan", "<b>7</b>", "Home", "Work", "Tags", "Size"]);
+            .ToHaveTextAsync(["Stored key", "Id", "Plan", "<b>7</b>", "Home", "Work", "Tags", "Size"]);
         await Expect(_page.GetByRole(AriaRole.Cell)).ToContainTextAsync(
             ["ada", "9007199254740993", "free", "1.50", "City: Leeds", "same as Home", "1 item"]);
 
@@ -79,6 +79,6 @@ public sealed partial class PageTests
         await store.PutAsync(ProviderKeys.Encode($"{StateLayout.Root}shop"), new[] { (byte)LayoutStage.Moved });
         await Link("Jobs").ClickAsync();
         await Expect(_page.GetByRole(AriaRole.Progressbar, new() { Name = "700 states so far" })).ToBeVisibleAsync();
-        await Expect(_page.GetByRole(AriaRole.Progressbar, new() { Name = "0 of about 1 states" })).ToBeVisibleAsync();
+        await Expect(_page.GetByRole(AriaRole.Progressbar, new() { NameRegex = new(@"^0 of about \d+ states$") })).ToBeVisibleAsync();
     }
 }

@@ -99,7 +99,7 @@ public sealed partial class PageTests(EmbeddedSite site) : IClassFixture<Embedde
         await ConfirmAsync("Split");
         await Link("Groups").ClickAsync();
         await Expect(_page.GetByText("sessions/2", new() { Exact = true })).ToBeVisibleAsync();
-        await Expect(_page.GetByText("It has given a part of its keys")).ToBeVisibleAsync();
+        await Expect(_page.GetByText("It has split, and a new group")).ToBeVisibleAsync();
     }
 
     private async Task ShowMarkupAsync()

@@ -13,11 +13,11 @@ internal sealed class StateCounts(Backend backend)
     /// <summary>Only its value shows that a row is cleared. Beyond this many bytes, the same share is assumed.</summary>
     private const int SampleBytes = 2 << 20;
 
-    /// <summary>Counting takes at most one part in so many of the time.</summary>
+    /// <summary>A count is kept this many times as long as it took, within the two limits below.</summary>
     private const int RestPerWork = 30;
 
     private static readonly TimeSpan LeastAge = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MostAge = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MostAge = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private Task<(StateCensus Census, long EndedAt, TimeSpan Took)>? _last;
@@ -72,7 +72,7 @@ internal sealed class StateCounts(Backend backend)
         long start = Stopwatch.GetTimestamp();
         var states = new StateBrowser(backend.Store);
         List<KindCount> kinds = [];
-        await foreach (StateKind kind in states.KindsAsync(new StateFilter(), default))
+        await foreach (StateKind kind in states.KindsAsync(new StateFilter(), default).Take(StateNames.MostTypes))
             kinds.Add(await CountAsync(backend.Store, kind, SampleRows));
         bool hasOld = await states.ScanOldAsync(service: null, keysOnly: true, after: null, default).AnyAsync();
         return (new StateCensus(DateTimeOffset.UtcNow, kinds, hasOld), Stopwatch.GetTimestamp(), Stopwatch.GetElapsedTime(start));

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Web;
 /// <summary>Names states for people: with the whole id of their grain, and its key as the application writes it.</summary>
 internal sealed partial class StateNames(Backend backend, ILogger logger)
 {
-    private const int MostTypes = 10_000;
+    internal const int MostTypes = 10_000;
 
     /// <summary>A deployment may bring the class, or end an upgrade.</summary>
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(30);

@@ -14,9 +14,9 @@ import { tree } from "./tree.js";
 /** A browser is slow with more text than this. */
 const MOST_SHOWN_BYTES = 1 << 20;
 
-const OLD_SILO =
-  " A silo older than 0.4.0 may make this change, and does not adjust $defaults. The grain then ignores a zero, " +
-  "false or null that $defaults does not name, and any other value that it does name.";
+const UNADJUSTED =
+  " $defaults may not be adjusted, because a silo is older than 0.4.0 or none has told the grain's class. The grain then " +
+  "ignores a zero, false or null that $defaults does not name, and any other value that it does name.";
 
 /** @param {Place} place */
 export const queryOf = ({ type, name, provider, service }) => ({
@@ -50,6 +50,16 @@ function requireJson(json, advice) {
   }
 }
 
+/** @param {State | undefined} state @param {string} json The state after an edit. */
+function describeLoss(state, json) {
+  const edited = parse(json);
+  const voided = state && edited ? voidedBy(state, edited).map((path) => path || "the state") : [];
+  return voided.length === 0
+    ? ""
+    : ` You have changed ${voided.join(", ")}, so what $exact keeps for it no longer applies: ` +
+        "exact types, a comparer, or that a list is shared.";
+}
+
 /** @param {Target} target @param {string} text @param {State | undefined} state */
 function editWhole({ title, consequence, save }, text, state) {
   offer({
@@ -60,12 +70,7 @@ function editWhole({ title, consequence, save }, text, state) {
     ],
     plan: ({ json }) => {
       requireJson(json, "");
-      const edited = parse(json);
-      const voided = state && edited ? voidedBy(state, edited).map((path) => path || "the state") : [];
-      const loss =
-        ` You have changed ${voided.join(", ")}, so what $exact keeps for it no longer applies: ` +
-        "exact types, a comparer, or that a list is shared.";
-      return `This replaces the state and updates its indexes, ${consequence}${voided.length > 0 ? loss : ""}`;
+      return `This replaces the state and updates its indexes, ${consequence}${describeLoss(state, json)}`;
     },
     run: ({ json }) => save(json),
   });
@@ -83,7 +88,8 @@ function editValue({ title, consequence, save }, state, entry) {
     fields: [isText ? input("Text", "value", text) : input("Value as JSON", "value", entry.value?.token)],
     plan: ({ value }) => {
       requireJson(jsonOf(value), "Write a number, true, false, null, or text in double quotes.");
-      return `This sets ${visible(entry.name)} to ${jsonOf(value).slice(0, 200)} and updates the indexes, ${consequence}`;
+      const loss = describeLoss(state, withValue(state, entry, jsonOf(value)));
+      return `This sets ${visible(entry.name)} to ${jsonOf(value).slice(0, 200)} and updates the indexes, ${consequence}${loss}`;
     },
     run: ({ value }) => save(withValue(state, entry, jsonOf(value))),
   });
@@ -95,7 +101,7 @@ export async function state(place, cluster) {
   const keyBase64 = place.key === undefined ? undefined : btoa(typed(place.key));
   const query = { ...queryOf(place), keyBase64, appKey: place.appKey };
   const spelled = place.appKey ?? (await get("app-key", { typeBase64, keyBase64 })).appKey;
-  const title = `${place.type}/${spelled === undefined ? place.key : visible(spelled)}`;
+  const title = `${place.type}/${spelled === undefined ? `${place.key} (stored key)` : visible(spelled)}`;
   const back = link(`All states of ${place.type}`, "data", {
     ...place,
     key: undefined,
@@ -119,7 +125,7 @@ export async function state(place, cluster) {
   const hasOldSilo = cluster.nodes.some((node) => /^0\.[0-3]\./.test(node.health?.version ?? ""));
   const target = {
     title,
-    consequence: consequence + (hasOldSilo ? OLD_SILO : ""),
+    consequence: consequence + (hasOldSilo || spelled === undefined ? UNADJUSTED : ""),
     save: (/** @type {string} */ json) => change("PUT", json),
   };
   const clear = () =>

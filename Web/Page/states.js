@@ -127,7 +127,11 @@ async function list(place) {
     table(
       "States",
       shown,
-      [["Key", (one) => stateLink(one.name)], ...members, ["Size", (one) => size(one.name.bytes)]],
+      [
+        [rows[0]?.keyKind ? "Key" : "Stored key", (one) => stateLink(one.name)],
+        ...members,
+        ["Size", (one) => size(one.name.bytes)],
+      ],
       "There are none.",
     ),
     shown.some((one) => one.entries?.some((entry) => !entry.value)) && quiet(DEFAULT_NOTE),

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
@@ -47,6 +48,17 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await SaveOtherAsync(typeof(Box<>), (1, "Value"), (0, "Number"), (1, "Count"));
         Box<int> read = await ReadAsync<Box<int>>(json);
         Assert.Equal((value, number), (read.Value, read.Number));
+    }
+
+    [Theory]
+    [InlineData("""{"Count":0}""", 0)]
+    [InlineData("""{"Count":3,"$defaults":"Count"}""", 3)]
+    public async Task An_edit_by_hand_takes_effect_under_a_former_name(string edited, int number)
+    {
+        await SaveOtherAsync(typeof(Box<>), (1, "Count"));
+        await ReadAsync<Box<int>>(edited);
+        byte[] stored = EditedDefaults.Fix(_silo.Json.Codecs, Encoding.UTF8.GetBytes(edited), typeof(Box<int>))!;
+        Assert.Equal(number, (await ReadAsync<Box<int>>(Encoding.UTF8.GetString(stored))).Number);
     }
 
     [Fact]

@@ -58,7 +58,7 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
         if (old is null || before!.Term != after.Term)
             Note("election", $"{node} leads in term {after.Term.Value}.");
         else if (old.RangeVersion != group.RangeVersion && old.ContainsRange(group.Start, group.End))
-            Note("split", "It has given a part of its keys to a new group.");
+            Note("split", "It has split, and a new group has a part of its keys.");
         else if (old.RangeVersion != group.RangeVersion)
             Note("merge", "It has taken over its neighbour's keys.");
         else if (VotersOf(old) != VotersOf(group) && group.Replicas.All(place => place.Role <= ReplicaRole.Learner))

@@ -55,6 +55,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
     {
         List<(string Name, bool IsDefault)> values = [];
         List<Range> places = [];
+        ReadOnlySpan<byte> whole = state[(int)json.TokenStartIndex..];
         (int position, string listed) = (-1, "");
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
@@ -68,12 +69,12 @@ internal sealed class EditedDefaults(StateCodecs codecs)
             else if (contract is JsonObjectContract owner && owner.Properties.Contains(Name))
             {
                 if (name == Name) (position, listed) = (places.Count, StateReader.TextOf(ref json) ?? "");
-                else if (owner.Properties.GetClosestMatchProperty(name) is { Ignored: false, PropertyType: { } declared } member)
+                else if (Find(owner, name, whole) is ({ Ignored: false, PropertyType: { } declared } member, { } listedAs))
                 {
                     bool isConverted = (member.Converter ?? member.ItemConverter ?? owner.ItemConverter) is not null;
                     inner = isConverted ? null : ContractOf(declared);
-                    if (member.Writable && IsDefault(ref json, state, member, declared) is { } isDefault)
-                        values.Add((member.PropertyName!, isDefault));
+                    if (member.Writable && IsDefault(json, state, member, declared) is { } isDefault)
+                        values.Add((listedAs, isDefault));
                 }
             }
             Visit(ref json, state, inner);
@@ -97,19 +98,41 @@ internal sealed class EditedDefaults(StateCodecs codecs)
             : (places[0].Start..places[1].Start, []));
     }
 
+    /// <summary>A stored name can be a member's former one, which the reader of the state has looked up.</summary>
+    /// <returns>The member, and the name by which <c>$defaults</c> means it.</returns>
+    private (JsonProperty? Member, string? Name) Find(JsonObjectContract owner, string name, ReadOnlySpan<byte> whole)
+    {
+        JsonProperty? member = owner.Properties.GetClosestMatchProperty(name);
+        return member is not ({ Writable: true } or { Ignored: true })
+            && codecs.Classes.NamesOf(owner).TryFind(name, out string? present) && present is not null
+            && StateReader.FindMember(whole, present) is null
+                ? (owner.Properties.GetClosestMatchProperty(present), name)
+                : (member, member?.PropertyName);
+    }
+
     /// <returns>Null if the stored value alone does not tell.</returns>
-    private bool? IsDefault(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonProperty member, Type declared)
+    private bool? IsDefault(Utf8JsonReader json, ReadOnlySpan<byte> state, JsonProperty member, Type declared)
     {
         bool isNull = json.TokenType == JsonTokenType.Null;
         if (!declared.IsValueType || Nullable.GetUnderlyingType(declared) is not null) return isNull;
-        if (isNull) return null;
-        if (member.Converter is not null || json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
+        if (isNull && member.Converter is null) return true;
+        int start = (int)json.TokenStartIndex;
+        json.Skip();
+        ReadOnlySpan<byte> text = state[start..(int)json.BytesConsumed];
+        // A struct that refers to an object is no default, but would be read as one without the rest of the state.
+        if (text.IndexOf("\"$ref\""u8) >= 0) return false;
+        try
         {
-            // A default is written only on request, so any other such value is one that somebody has added.
-            return (member.DefaultValueHandling ?? codecs.Json.Settings.DefaultValueHandling)
-                .HasFlag(Newtonsoft.Json.DefaultValueHandling.Ignore) ? false : null;
+            // A struct's own lists of defaults decide what it is read as.
+            object? value = member.Converter is { } converter ? codecs.Json.Read(text, declared, converter: converter)
+                : new StateReader(codecs, Fix(codecs, text, declared) ?? text.ToArray()).Read(declared);
+            return Equals(value, Activator.CreateInstance(declared));
         }
-        object? value = codecs.Json.Read(state[(int)json.TokenStartIndex..(int)json.BytesConsumed], declared);
-        return Equals(value, Activator.CreateInstance(declared));
+#pragma warning disable CA1031 // The whole state was read, so the value only needs the rest of it. The list stays as it is.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
     }
 }
