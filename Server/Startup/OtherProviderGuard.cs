@@ -56,7 +56,11 @@ internal sealed partial class OtherProviderGuard(
         {
             foreach (string name in Others) await others.RowOf(name).WriteAsync(Store, token);
             foreach (string name in others.BeginningEmpty.Except(Others))
+            {
+                if (!await others.RowOf(name).IsUnmovedAsync(Store, token)) continue;
+                LogLeftBehind(logger, name);
                 await Store.DeleteAsync(others.RowOf(name).Key, default, token);
+            }
         }
         HasEnded = true;
     }
@@ -106,6 +110,10 @@ internal sealed partial class OtherProviderGuard(
 
     [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]
     private static partial void LogStops(ILogger logger, string reason);
+
+    [LoggerMessage(565, LogLevel.Warning,
+        "The data of '{Name}' stays behind in another provider, because the setting BeginEmpty names it.")]
+    private static partial void LogLeftBehind(ILogger logger, string name);
 
     [LoggerMessage(564, LogLevel.Information, "This silo starts without checking its providers against the moves. {Reason}")]
     private static partial void LogNotChecked(ILogger logger, string reason);

@@ -119,7 +119,10 @@ export async function state(place, cluster) {
   const parsed = parse(text);
   const consequence = `unless it has changed since version ${version.slice(1, -1)}. If the grain is active, its next write fails.`;
   const change = async (/** @type {string} */ method, /** @type {string | undefined} */ body) => {
-    await send("state", query, { method, body, headers: { "If-Match": version } });
+    await send("state", query, { method, body, headers: { "If-Match": version } }).catch((failure) => {
+      if (!(failure instanceof Problem) || failure.status !== 412) throw failure;
+      throw new Problem(412, "The state has changed meanwhile, so nothing was written. Cancel, and open it again.");
+    });
     return "Done.";
   };
   const hasOldSilo = cluster.nodes.some((node) => /^0\.[0-3]\./.test(node.health?.version ?? ""));

@@ -49,7 +49,7 @@ internal sealed class MovesCommand : ShellCommand
             return;
         }
         MoveRows one = moves is [var only] ? only : throw new ShellException("BadArgument", moves is []
-            ? $"the storage {arguments[1].Quoted} has no move; type moves to list them"
+            ? $"the storage {arguments[1].Quoted} has no move; type moves to list them, and add MoveIntoOrleansRaft to begin one"
             : $"several services move a storage {arguments[1].Quoted}; name one with --service");
         await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
             : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
