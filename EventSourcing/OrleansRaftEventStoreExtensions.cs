@@ -37,7 +37,8 @@ public static class OrleansRaftEventStoreExtensions
         builder.Services.AddKeyedSingleton<ILogViewAdaptorFactory>(name, (services, _) => new EventStore(
             services.GetStore(), new GrainKeys("events", services.GetCluster().ServiceId, name),
             services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>(),
-            services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services)));
+            services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services),
+            services.GetRequiredService<MovedStates>()));
         return builder;
     }
 

@@ -11,7 +11,7 @@ namespace Orleans.Raft.EventSourcing;
 
 /// <summary>Gives each activation of a <c>JournaledGrain</c> its log.</summary>
 internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRaftEventStoreOptions options,
-    ProviderRuntime runtime, TypeResolver types, SnapshotLog log) : ILogViewAdaptorFactory
+    ProviderRuntime runtime, TypeResolver types, SnapshotLog log, MovedStates moved) : ILogViewAdaptorFactory
 {
     private readonly ConcurrentDictionary<Type, GrainSnapshots> _snapshots = new();
 
@@ -23,5 +23,7 @@ internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRa
         where TLogView : class, new() where TLogEntry : class => new LogView<TLogView, TLogEntry>(
         hostGrain, initialState, services,
         new EventLog(store, ProviderKeys.Describe(keys.Of(services.GrainId)), runtime),
-        _snapshots.GetOrAdd(hostGrain.GetType(), grain => new(new(grain, typeof(TLogView), types), options, log)), options);
+        _snapshots.GetOrAdd(hostGrain.GetType(), grain => new(new(grain, typeof(TLogView), types), options, log)), options,
+        // Orleans' own providers name a grain's state after its class.
+        () => moved.RequireNoneAsync(new(services.GrainId, grainTypeName), "AddOrleansRaftEventStore", CancellationToken.None));
 }

@@ -24,8 +24,10 @@ internal sealed class EventStoreIssue : PrimaryOperationFailed
 /// A grain's confirmed state: the last snapshot, and the events since. Orleans calls one read or write at a time, and
 /// expects them to try until they succeed.
 /// </summary>
+/// <param name="requireNew">Throws if a grain without events has a state elsewhere.</param>
 internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent> host, TState initial,
-    ILogConsistencyProtocolServices services, EventLog log, GrainSnapshots snapshots, OrleansRaftEventStoreOptions options)
+    ILogConsistencyProtocolServices services, EventLog log, GrainSnapshots snapshots, OrleansRaftEventStoreOptions options,
+    Func<Task> requireNew)
     : PrimaryBasedLogViewAdaptor<TState, TEvent, RaisedEvent<TEvent>>(host, initial, services), ILogViewUpdate<TEvent>
     where TState : class, new() where TEvent : class
 {
@@ -65,6 +67,7 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
     protected override Task ReadAsync() => RetryAsync(async () =>
     {
         await log.RefreshAsync();
+        if (log.Head is { Generation: 0, Count: 0 }) await requireNew();
         await CatchUpAsync();
         return true;
     });

@@ -43,7 +43,7 @@ internal sealed class SiloStates(
 
     private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 
-    private string[] Storages =>
+    public string[] Storages =>
         field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
 
     public SiloExpiryRules NewExpiryRules() => ActivatorUtilities.CreateInstance<SiloExpiryRules>(services, this);

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Creates the storage of each transactional state.</summary>
 internal sealed class RaftTransactionalStorageFactory(RecordStore records, GrainKeys keys,
-    OrleansRaftTransactionalStateOptions options, Serializer serializer, OwnDeath death)
+    OrleansRaftTransactionalStateOptions options, Serializer serializer, OwnDeath death, MovedStates moved)
     : ITransactionalStateStorageFactory
 {
     public ITransactionalStateStorage<TState> Create<TState>(string stateName, IGrainContext context)
@@ -18,7 +18,7 @@ internal sealed class RaftTransactionalStorageFactory(RecordStore records, Grain
     {
         byte[] key = keys.Of(state.Grain, state.Name);
         var owner = new StateOwner(new FixedRow(records, key), death, state, activation);
-        return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer, records.Runtime.Time);
+        return new RaftTransactionalStorage<TState>(owner, state, key, options, serializer, moved, records.Runtime.Time);
     }
 
     /// <summary>Empties a state unless a transaction needs it. The row stays, and with it the fence.</summary>
@@ -33,7 +33,7 @@ internal sealed class RaftTransactionalStorageFactory(RecordStore records, Grain
 
 /// <summary>Keeps a committed state and its prepared successors in one record, so each step is atomic.</summary>
 internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRecord state, byte[] key,
-    OrleansRaftStateOptions options, Serializer serializer, TimeProvider time)
+    OrleansRaftStateOptions options, Serializer serializer, MovedStates moved, TimeProvider time)
     : ITransactionalStateStorage<TState> where TState : class, new()
 {
     // Invariant: _record is what the store held at _version. A failed write changes neither.
@@ -63,6 +63,8 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
     private async Task<TransactionalStorageLoadResponse<TState>> LoadAsync()
     {
         StoredRecord stored = await owner.LoadAsync(CancellationToken.None);
+        if (stored.Value is null)
+            await moved.RequireNoneAsync(state, "AddOrleansRaftTransactionalStateStorage", CancellationToken.None);
         StateTelemetry.NoteSize(StateTelemetry.Read, state, stored.Value);
         _record = stored.Value is { } bytes
             ? serializer.Deserialize<TransactionalRecord>(bytes) ?? throw RowFormat.Unreadable(key)

@@ -57,6 +57,28 @@ public sealed class KeptRowTests : IAsyncLifetime
     }
 
     [PostgresFact]
+    public async Task The_providers_for_transactions_and_events_refuse_a_state_that_has_moved_into_a_grain_storage()
+    {
+        _other = await OtherStorage.StartPostgresAsync();
+        await _cluster.DeployAsync(silo => Before(silo.UseTransactions().AddStateStorageBasedLogConsistencyProviderAsDefault()));
+        Assert.Equal("old", await Transactional.Append("old"));
+        await _cluster.Grains.GetGrain<IMovedJournal>(1).Raise();
+        await _cluster.DeployAsync(Move);
+        Assert.True(await _cluster.Move.CopyInAsync(_other.Source) is { IsComplete: true });
+        await _cluster.Move.FinishAsync();
+
+        await _cluster.DeployAsync(silo =>
+            silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault());
+        Assert.Contains("has moved into the grain storage 'Default'",
+            $"{await Assert.ThrowsAnyAsync<Exception>(() => Transactional.Append("new"))}");
+        Assert.Contains("has moved into the grain storage 'Default'", await _cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
+        await _cluster.Grains.GetGrain<IMovedJournal>(2).Raise();
+
+        await _cluster.DeployAsync(silo => silo.UseTransactions());
+        Assert.Equal("oldnew", await Transactional.Append("new"));
+    }
+
+    [PostgresFact]
     public async Task A_transactional_state_that_is_deleted_before_its_first_read_begins_empty()
     {
         _other = await OtherStorage.StartPostgresAsync();
