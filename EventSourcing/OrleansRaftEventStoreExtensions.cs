@@ -38,7 +38,8 @@ public static class OrleansRaftEventStoreExtensions
             services.GetStore(), new GrainKeys("events", services.GetCluster().ServiceId, name),
             services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>(),
             services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services),
-            services.GetRequiredService<MovedStates>()));
+            new MovedStates(ElsewhereRow.Events + name, services)));
+        builder.Services.AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Events + name));
         return builder;
     }
 

@@ -29,11 +29,12 @@ public static class OrleansRaftJournalingExtensions
     public static ISiloBuilder AddOrleansRaftJournalStorage(this ISiloBuilder builder, string name = DefaultName)
     {
         TestedAlpha.Require(typeof(IJournalStorage).Assembly, typeof(DurableJobsOptions).Assembly);
-        ProviderServices.RequireStore(builder);
+        ProviderServices.RequireStore(builder).AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Journals + name));
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
-            services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>()));
+            services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
+            token => services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token)));
     }
 
     /// <summary>

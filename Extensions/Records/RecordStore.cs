@@ -33,6 +33,8 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     // The largest value that fits one row, once the store has told its limits. They never change.
     private int _inlineBytes = -1;
 
+    public IKeyValueStore Store => store;
+
     public ProviderRuntime Runtime { get; } = runtime ?? ProviderRuntime.System;
 
     /// <summary>The client that commits the records; null if the store is of another class.</summary>

@@ -14,8 +14,8 @@ namespace Orleans.Raft.Journaling;
 /// Invariant: every change requires that the base has the version that this writer knows, and that the next numbered
 /// row is missing. So a stale writer is refused, and so is an append that is sent twice.
 /// </remarks>
-internal sealed class RaftJournal(
-    IKeyValueStore store, RecordStore records, JournalKeys keys, JournalId id, string formatKey) : IJournalStorage
+internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, JournalKeys keys, JournalId id, string formatKey,
+    Func<CancellationToken, Task>? requireNoOther) : IJournalStorage
 {
     /// <summary>One transaction replaces the base and deletes the appended rows, so their number has a limit.</summary>
     private const int MostAppends = 1000;
@@ -51,6 +51,7 @@ internal sealed class RaftJournal(
     public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(consumer);
+        if (requireNoOther is not null) await requireNoOther(cancellationToken);
         Task<(CatalogRow?, IJournalMetadata? Metadata, long)> reading = _entry.ReadAsync(cancellationToken);
         Content content = await LoadAsync(cancellationToken);
         IJournalMetadata? metadata = (await reading).Metadata;

@@ -7,9 +7,11 @@ namespace Orleans.Raft.Journaling;
 
 /// <summary>All journals of one provider.</summary>
 /// <param name="formatKey">The format that this silo writes.</param>
+/// <param name="requireNoOther">Throws if another provider has the journals. Jobs do not ask, because they begin only
+/// after the silo's start has checked that.</param>
 internal sealed class RaftJournals(
     IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership,
-    ProviderRuntime? runtime = null)
+    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
     public IJournalStorage CreateStorage(JournalId journalId)
@@ -17,7 +19,7 @@ internal sealed class RaftJournals(
         if (journalId.IsDefault) throw new ArgumentException("A journal needs an id.", nameof(journalId));
         bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
         var journal = new RaftJournal(store, new RecordStore(store, runtime) { AwaitsOutcomes = hasJobs }, keys,
-            journalId, formatKey);
+            journalId, formatKey, hasJobs ? null : requireNoOther);
         return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System) : journal;
     }
 

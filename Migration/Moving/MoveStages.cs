@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;
 
@@ -34,6 +36,11 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
+
+    public bool MovesStates => services.GetKeyedService<IGrainStorage>(name) is MovingGrainStorage;
+
+    public bool MovesReminders => name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+        && services.GetService<IReminderTable>() is MovingReminderTable;
 
     public IKeyValueStore Store => field ??= services.GetStore();
 
@@ -75,10 +82,24 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         else await Store.PutAsync(Keys.Mirrors, Present, cancellationToken: token);
     }
 
+    /// <summary>Notes what the move has. Once it has begun, a silo that has only the other provider for that is refused.
+    /// </summary>
+    public async Task NotePartsAsync(CancellationToken token)
+    {
+        if (direction == MoveDirection.Out) return;
+        MoveGuard guard = OtherProviders.NewGuard(services);
+        if (MovesStates) await guard.RecordMoveAsync(name, token);
+        if (MovesReminders) await guard.RecordMoveAsync(ElsewhereRow.Reminders, token);
+    }
+
     /// <summary>Notes whether the move may finish.</summary>
-    public Task NoteComparedAsync(bool isComplete, CancellationToken token) => isComplete
-        ? Store.PutAsync(Rows.ComparedKey, Present, cancellationToken: token)
-        : Store.DeleteAsync(Rows.ComparedKey, cancellationToken: token);
+    public async Task NoteComparedAsync(bool isComplete, CancellationToken token)
+    {
+        // An application may copy and finish before the silo's background jobs have run.
+        await NotePartsAsync(token);
+        if (isComplete) await Store.PutAsync(Rows.ComparedKey, Present, cancellationToken: token);
+        else await Store.DeleteAsync(Rows.ComparedKey, cancellationToken: token);
+    }
 
     /// <summary>Notes whether the background copy has work. Only a complete copy ends that.</summary>
     public Task NoteCopyDueAsync(bool isDue, CancellationToken token) => isDue

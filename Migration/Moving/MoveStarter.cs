@@ -1,9 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;
 
@@ -15,14 +13,9 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
 
     private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
 
-    private bool MovesStates => services.GetKeyedService<IGrainStorage>(name) is MovingGrainStorage;
-
-    private bool MovesReminders => name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
-        && services.GetService<IReminderTable>() is MovingReminderTable;
-
     public override void Check()
     {
-        if (MovesStates || MovesReminders) return;
+        if (_stages.MovesStates || _stages.MovesReminders) return;
         throw new InvalidOperationException($"There is no other grain storage '{name}' to move from or to. Add it before "
             + "you call MoveIntoOrleansRaft or MoveOutOfOrleansRaft.");
     }
@@ -30,8 +23,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
     public override async Task RunAsync(CancellationToken token)
     {
         bool hasBegun = await _stages.HasBegunAsync(token);
-        if (MovesStates) await NotePartAsync(_stages.Keys.MovesStates, token);
-        if (MovesReminders) await NotePartAsync(_stages.Keys.MovesReminders, token);
+        await _stages.NotePartsAsync(token);
         if (!hasBegun) await BeginAsync(token);
         LogBegun(logger, name);
         HasEnded = true;
@@ -53,13 +45,6 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
                 + $"part: {string.Join(", ", missing.Order())}.");
         }
         await _stages.BeginAsync(token);
-    }
-
-    /// <summary>Once the move has begun, this row refuses a silo that has only the other provider.</summary>
-    private async Task NotePartAsync(byte[] key, CancellationToken token)
-    {
-        if (_stages.Direction == MoveDirection.In && !await _stages.Rows.HasAsync(key, token))
-            await _stages.Store.PutAsync(key, "1"u8.ToArray(), cancellationToken: token);
     }
 
     private byte[] KeyOf(SiloAddress silo) =>

@@ -689,4 +689,10 @@ internal enum FaultPoint
     /// A state's deadline lets the sweep delete its row although a move has kept one for it. Breaks the same rule.
     /// </summary>
     ExpiryUncoversKeptRow,
+
+    /// <summary>
+    /// A move of only the states counts for the reminders too, or the reverse. Breaks: data that another provider had begins
+    /// empty in the store only by an explicit decision.
+    /// </summary>
+    MoveCountsForAllData,
 }

@@ -4,19 +4,22 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Transactional states and journaled grains move in as states of a grain storage. The store's own providers for them
-/// read other rows, so they ask here before they begin empty.
+/// Transactional states and journaled grains move in as states of a grain storage, or not at all. The store's own
+/// providers for them read other rows, so each asks here before a state begins empty.
 /// </summary>
-internal sealed class MovedStates(SiloStates states, IServiceProvider services)
+/// <param name="provider">The asking provider, named as in <see cref="SiloProvider"/>.</param>
+internal sealed class MovedStates(string provider, IServiceProvider services)
 {
     // A move begins only with a deployment, so this is read once.
     private string[]? _storages;
 
     /// <param name="call">The method that has added the asking provider.</param>
-    /// <exception cref="InvalidOperationException">A grain storage with a move has a state of this grain and name.</exception>
+    /// <exception cref="InvalidOperationException">Another provider has such states, or a grain storage with a move has a
+    /// state of this grain and name.</exception>
     public async Task RequireNoneAsync(StateRecord state, string call, CancellationToken token)
     {
-        foreach (string storage in _storages ??= await FindStoragesAsync(token))
+        SiloStates states = services.GetRequiredService<SiloStates>();
+        foreach (string storage in _storages ??= await FindStoragesAsync(states, token))
         {
             StateAddress address = states.AddressOf(storage, state);
             if (await states.Rows.ReadAsync(address, token) is { } row ? row.Value is null
@@ -27,14 +30,11 @@ internal sealed class MovedStates(SiloStates states, IServiceProvider services)
         }
     }
 
-    private async Task<string[]> FindStoragesAsync(CancellationToken token)
+    private async Task<string[]> FindStoragesAsync(SiloStates states, CancellationToken token)
     {
-        List<string> moved = [];
-        foreach (string storage in states.Storages.Except(services.GetService<OtherProviders>()?.BeginningEmpty ?? []))
-        {
-            if (await states.Rows.Store.GetAsync(new MoveKeys(states.Rows.Service, ProviderKeys.Part(storage)).Stage, default, token)
-                is not null) moved.Add(storage);
-        }
-        return [.. moved];
+        await states.Moves.RequireNoOtherAsync(provider, token);
+        MoveGuard guard = OtherProviders.NewGuard(services);
+        return await states.Storages.ToAsyncEnumerable()
+            .Where(async (storage, token) => await guard.ProtectsAsync(storage, provider, token)).ToArrayAsync(token);
     }
 }

@@ -8,26 +8,31 @@ namespace Orleans.Raft.Server;
 /// <summary>The registration of a grain storage or a reminder table in the store.</summary>
 internal sealed record OwnProvider(ServiceDescriptor Registration);
 
-/// <summary>Finds this silo's providers that keep their data outside the store, and have no move. Orleans' memory
-/// providers do not count, because they have no data to lose.</summary>
+/// <summary>Finds where this silo keeps grain states and reminders. Orleans' memory providers do not count as other
+/// providers, because they have no data to lose.</summary>
 internal sealed class OtherProviders(IServiceCollection registered, IServiceProvider services)
 {
-    private bool? _hasReminders;
-
+    /// <summary>The grain storages that keep their states outside the store, and have no move.</summary>
     public string[] Storages => field ??= [.. registered
         .Where(service => service.ServiceType == typeof(IGrainStorage) && service.ServiceKey is string)
         .GroupBy(service => (string)service.ServiceKey!)
         .Where(named => named.Key != OrleansRaftOptions.SlotStorage && !IsOwn(named.Last()) && IsOtherStorage(named.Key))
         .Select(named => named.Key)];
 
-    public bool HasReminders => _hasReminders ??= ReminderTable is { } table && !IsOwn(table)
-        && ClassOf(services.GetService<IReminderTable>) is { Name: not "InMemoryReminderTable" } type
-        && (IsOfOrleans(type) || (!IsOurs(type) && !Own.Any(own => own.ServiceType == table.ServiceType)));
+    public string[] MovingStorages => field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey)
+        .Select(storage => storage.Name)
+        .Where(name => !IsOwn(registered.Last(its => its.ServiceType == typeof(IGrainStorage) && name.Equals(its.ServiceKey)))
+            && Resolve(() => services.GetKeyedService<IGrainStorage>(name)) is IMovingStorage)];
 
-    /// <summary>Whether the reminders are in the store, without a move.</summary>
-    public bool HasOwnReminders => ReminderTable is { } table && IsOwn(table);
+    /// <summary>The reminders, and the grain storages that are not the store's alone.</summary>
+    public SiloProvider[] All => field ??=
+    [
+        .. FindReminders() is { } use ? [new SiloProvider(ElsewhereRow.Reminders, use)] : Array.Empty<SiloProvider>(),
+        .. Storages.Select(name => new SiloProvider(name, ProviderUse.Other)),
+        .. MovingStorages.Select(name => new SiloProvider(name, ProviderUse.Moving)),
+    ];
 
-    /// <summary>The storages, or <see cref="ElsewhereRow.Reminders"/>, whose data may stay behind.</summary>
+    /// <summary>The names, as in <see cref="SiloProvider"/>, whose data may stay behind.</summary>
     public string[] BeginningEmpty => services.GetOptions<OrleansRaftSiloOptions>().BeginEmpty?
         .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
 
@@ -41,24 +46,19 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
     public static string HowToBeginEmpty(string name) => $"To do without them, add '{name}' to the setting "
         + $"{OrleansRaftSiloOptions.Section}:{nameof(OrleansRaftSiloOptions.BeginEmpty)}.";
 
-    public ElsewhereRow RowOf(string name) => new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+    public static MoveGuard NewGuard(IServiceProvider services) => new(
+        services.GetService<RecordStore>() ?? new RecordStore(services.GetStore()), services.GetCluster().ServiceId,
+        services.GetService<OtherProviders>()?.BeginningEmpty ?? []);
 
-    /// <summary>Whether another provider has this data, although this silo has neither that provider nor a move.</summary>
-    /// <param name="name">A storage's name, or <see cref="ElsewhereRow.Reminders"/>.</param>
-    public async Task<bool> LeavesBehindAsync(string name, CancellationToken token) =>
-        !BeginningEmpty.Contains(name) && await RowOf(name).IsUnmovedAsync(services.GetStore(), token)
-        && !Storages.Contains(name);
-
-    private static bool IsOurs(Type type) => type.Namespace is "Orleans.Raft.Server" or "Orleans.Raft.Migration";
-
-    private static bool IsOfOrleans(Type type) => type.Assembly.GetName().Name is { } name
+    public static bool IsOfOrleans(Type type) => type.Assembly.GetName().Name is { } name
         && name.StartsWith("Orleans.", StringComparison.Ordinal) && !name.StartsWith("Orleans.Raft", StringComparison.Ordinal);
 
-    private static Type? ClassOf(Func<object?> resolve)
+    /// <returns>Null if the provider cannot be made.</returns>
+    public static object? Resolve(Func<object?> resolve)
     {
         try
         {
-            return resolve()?.GetType();
+            return resolve();
         }
 #pragma warning disable CA1031 // A provider that cannot be made serves nothing, and its first user gets the exception.
         catch (Exception)
@@ -68,10 +68,25 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
         }
     }
 
+    private static bool IsOurs(Type type) => type.Namespace is "Orleans.Raft.Server" or "Orleans.Raft.Migration";
+
+    private ProviderUse? FindReminders() => ReminderTable is not { } table ? null
+        : IsOwn(table) ? ProviderUse.Own
+        : Resolve(services.GetService<IReminderTable>)?.GetType() switch
+        {
+            null or { Name: "InMemoryReminderTable" } => null,
+            // A move of the default storage registers the store's table once more.
+            var type when type == typeof(RaftReminderTable) => ProviderUse.Own,
+            var type when IsOurs(type) => ProviderUse.Moving,
+            var type when IsOfOrleans(type) || !Own.Any(own => own.ServiceType == table.ServiceType) => ProviderUse.Other,
+            _ => null,
+        };
+
     private bool IsOwn(ServiceDescriptor provider) => Own.Contains(provider);
 
     /// <remarks>If the store has a storage of that name too, a class of the application may be a wrapper around it.</remarks>
-    private bool IsOtherStorage(string name) => ClassOf(() => services.GetKeyedService<IGrainStorage>(name)) is { } type
+    private bool IsOtherStorage(string name) =>
+        Resolve(() => services.GetKeyedService<IGrainStorage>(name))?.GetType() is { } type
         && !IsOurs(type) && !type.Name.StartsWith("MemoryGrainStorage", StringComparison.Ordinal)
         && (IsOfOrleans(type) || !registered.Has<GrainStorageName>(ProviderKeys.Part(name)));
 }

@@ -39,7 +39,7 @@ internal sealed class SiloStates(
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
-    public UnfinishedMoves Moves => field ??= new(this, services.GetService<OtherProviders>());
+    public UnfinishedMoves Moves => field ??= new(this, services.GetService<OtherProviders>(), OtherProviders.NewGuard(services));
 
     private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 

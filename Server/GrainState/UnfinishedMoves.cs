@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
 /// <param name="others">Null if the application has registered a store of its own.</param>
-internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
+internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others, MoveGuard guard)
 {
     private readonly ConcurrentDictionary<string, bool> _finished = [];
     private readonly ConcurrentDictionary<string, bool> _readable = [];
@@ -20,7 +20,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
     {
         if (IsReadable(storage)) return;
         await RequireFinishedAsync(storage, token);
-        if (others is not null && LacksMove(storage) && await others.LeavesBehindAsync(storage, token))
+        if (LacksMove(storage) && await LeavesBehindAsync(storage, token))
         {
             throw new InvalidOperationException($"The states of the grain storage '{storage}' are in another provider, and "
                 + $"have not moved. Start the silos with that provider and MoveIntoOrleansRaft(\"{storage}\"). "
@@ -33,8 +33,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
     public async Task RequireFinishedAsync(string storage, CancellationToken token)
     {
         if (_finished.ContainsKey(storage)) return;
-        if (LacksMove(storage) && await states.Rows.Store.GetAsync(AnyKindOf(storage).Move.Stage, default, token)
-            is { Span: not [(byte)MoveStage.Finished] })
+        if (LacksMove(storage) && await guard.MoveOf(storage).FindAsync(token) is { IsFinished: false })
         {
             throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
                 + "states may be missing. Start the silos with the old provider and MoveIntoOrleansRaft again, and "
@@ -42,6 +41,19 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others)
         }
         _finished[storage] = true;
     }
+
+    /// <summary>Refuses the store's provider for transactional states, events or journals if another provider has them. A
+    /// silo's start checks that too, but grains can activate before it does.</summary>
+    /// <param name="provider">Named as in <see cref="SiloProvider"/>.</param>
+    public async Task RequireNoOtherAsync(string provider, CancellationToken token)
+    {
+        if (IsReadable(provider)) return;
+        if (await LeavesBehindAsync(provider, token)) throw new InvalidOperationException(UnmovableProviders.Explain(provider));
+        _readable[provider] = true;
+    }
+
+    private async Task<bool> LeavesBehindAsync(string name, CancellationToken token) => others is not null
+        && await guard.JudgeAsync(new(name, ProviderUse.Own), token) != ProviderRefusal.None && !others.Storages.Contains(name);
 
     private StateKind AnyKindOf(string storage) => new(states.Rows.Service, ProviderKeys.Part(storage), "", "");
 

@@ -129,7 +129,8 @@ public sealed class OrleansRaftSiloOptions
     public DateTimeOffset? RestoreAt { get; set; }
 
     /// <summary>The grain storages that take another provider's place without a move, and so begin empty, separated by
-    /// commas. <c>reminder-table</c> stands for the reminders. Default: none, so such a storage refuses to serve.</summary>
+    /// commas. <c>reminder-table</c> stands for the reminders, and <c>transactional:NAME</c>, <c>events:NAME</c> and
+    /// <c>journals:NAME</c> for such providers. Default: none, so such a provider refuses to serve.</summary>
     public string? BeginEmpty { get; set; }
 
     // Only the configuration sets these. Code sets the same in OrleansRaftOptions.

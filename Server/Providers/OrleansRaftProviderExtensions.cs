@@ -104,7 +104,9 @@ public static class OrleansRaftProviderExtensions
         builder.Services.AddKeyedSingleton<ITransactionalStateStorageFactory>(name, (services, _) =>
             ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(
                 services, new GrainKeys("transactional", services.GetCluster().ServiceId, name),
-                services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name)));
+                services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name),
+                new MovedStates(ElsewhereRow.Transactions + name, services)));
+        builder.Services.AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Transactions + name));
         if (name == DefaultStorage)
         {
             builder.Services.TryAddSingleton(

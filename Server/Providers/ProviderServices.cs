@@ -31,7 +31,6 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<OwnDeath>();
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
-        builder.Services.TryAddSingleton<MovedStates>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
             new Client.GrainStates(
                 services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));

@@ -9,24 +9,21 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Keeps a silo from using another provider whose data has begun to move into the store, and from using the store for
-/// reminders or subscriptions that have not moved. Also records which providers have their data elsewhere.
+/// data that has not moved. Also records which providers have their data elsewhere.
 /// </summary>
-internal sealed partial class OtherProviderGuard(
-    IServiceProvider services, OtherProviders others, SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger)
-    : Job("other-providers", TimeSpan.FromSeconds(1))
+internal sealed partial class OtherProviderGuard(IServiceProvider services, OtherProviders others, UnmovableProviders unmovable,
+    SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger) : Job("other-providers", TimeSpan.FromSeconds(1))
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
     private volatile bool _isChecked;
 
     public override bool IsNeeded =>
-        others.HasOwnReminders || subscriptions.MayLackOne || Others.Any() || others.BeginningEmpty is not [];
+        others.All is not [] || unmovable.MayHaveAny || subscriptions.MayLackOne || others.BeginningEmpty is not [];
 
-    private IEnumerable<string> Others => others.HasReminders ? [.. others.Storages, ElsewhereRow.Reminders] : others.Storages;
+    private string SiloName => services.GetRequiredService<ILocalSiloDetails>().Name;
 
-    private IKeyValueStore Store => services.GetStore();
-
-    private string Service => services.GetCluster().ServiceId;
+    private MoveGuard Guard => field ??= OtherProviders.NewGuard(services);
 
     /// <summary>Runs once the store serves, before the application starts.</summary>
     public async Task CheckStartAsync(CancellationToken token)
@@ -54,58 +51,59 @@ internal sealed partial class OtherProviderGuard(
         }
         else
         {
-            foreach (string name in Others) await others.RowOf(name).WriteAsync(Store, token);
-            foreach (string name in others.BeginningEmpty.Except(Others))
-            {
-                if (!await others.RowOf(name).IsUnmovedAsync(Store, token)) continue;
-                LogLeftBehind(logger, name);
-                await Store.DeleteAsync(others.RowOf(name).Key, default, token);
-            }
+            await RecordAsync(token);
         }
         HasEnded = true;
     }
 
-    private MoveRows RowsOf(string name) => new(Store, services.GetService<RecordStore>() ?? new RecordStore(Store),
-        new MoveKeys(ProviderKeys.Part(Service), ProviderKeys.Part(name)));
+    private static string Explain(SiloProvider provider, ProviderRefusal refusal)
+    {
+        (string storage, string what) = provider.Name == ElsewhereRow.Reminders
+            ? (Default, "reminders")
+            : (provider.Name, $"states of the grain storage '{provider.Name}'");
+        return refusal switch
+        {
+            ProviderRefusal.MoveHasBegun =>
+                $"The {what} are written to the store since their move began, but this silo has only the old provider. It "
+                + $"would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{storage}\") after that provider. To go "
+                + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{storage}\") instead, and copy out. If this silo never "
+                + "uses the provider, call GrainStateMove.BeginAsync on one that has the move.",
+            ProviderRefusal.MoveIsUnfinished =>
+                "The move of the reminders into the store has not finished, so some may be missing. Start the silos with "
+                + "the old provider and MoveIntoOrleansRaft again, and finish it.",
+            _ when provider.Use == ProviderUse.Moving =>
+                $"The {what} are in another provider, but the move of the grain storage '{storage}' has finished without them, "
+                + "and cannot begin again. Keep that provider, and add it without a move, or after the move's call. "
+                + OtherProviders.HowToBeginEmpty(provider.Name),
+            _ => "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
+                + "with that provider, and add MoveIntoOrleansRaft() after it. " + OtherProviders.HowToBeginEmpty(provider.Name),
+        };
+    }
+
+    private async Task RecordAsync(CancellationToken token)
+    {
+        await Guard.RecordAsync([.. others.All, .. unmovable.All], name => LogLeftBehind(logger, name), token);
+        foreach (SiloProvider own in unmovable.All.Where(provider => provider.Use == ProviderUse.Own
+            && !provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal)))
+        {
+            foreach (string storage in services.GetRequiredService<SiloStates>().Storages)
+                if (await Guard.RecordWaiverAsync(storage, own.Name, token)) LogLeftBehind(logger, own.Name);
+        }
+    }
 
     private async Task<string?> FindRefusalAsync(CancellationToken token)
     {
-        if ((await FindMissingRemindersAsync(token) ?? await subscriptions.FindRefusalAsync(token)) is { } missing) return missing;
-        foreach (string name in others.Storages)
+        foreach (SiloProvider provider in others.All)
         {
-            if (await RefuseAsync(name, RowsOf(name).Keys.MovesStates, $"states of the grain storage '{name}'", token)
-                is { } refusal) return refusal;
+            ProviderRefusal refusal = await Guard.JudgeAsync(provider, token);
+            // The silo is active already, so a grain may have written to the provider.
+            if (refusal == ProviderRefusal.MoveHasBegun)
+                await Guard.MoveOf(provider.Name).NoteOutsidersAsync(SiloName, token);
+            if (refusal != ProviderRefusal.None) return Explain(provider, refusal);
         }
-        return others.HasReminders ? await RefuseAsync(Default, RowsOf(Default).Keys.MovesReminders, "reminders", token) : null;
-    }
-
-    private async Task<string?> FindMissingRemindersAsync(CancellationToken token)
-    {
-        if (!others.HasOwnReminders) return null;
-        MoveRows move = RowsOf(Default);
-        if (await move.HasAsync(move.Keys.MovesReminders, token) && await move.ReadStageAsync(token) != MoveStage.Finished)
-        {
-            return "The move of the reminders into the store has not finished, so some may be missing. Start the silos with "
-                + "the old provider and MoveIntoOrleansRaft again, and finish it.";
-        }
-        return await others.LeavesBehindAsync(ElsewhereRow.Reminders, token)
-            ? "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
-                + "with that provider, and add MoveIntoOrleansRaft() after it. "
-                + OtherProviders.HowToBeginEmpty(ElsewhereRow.Reminders)
-            : null;
-    }
-
-    private async Task<string?> RefuseAsync(string name, byte[] part, string what, CancellationToken token)
-    {
-        MoveRows move = RowsOf(name);
-        if (await move.ReadStageAsync(token) is null or MoveStage.Prepared || !await move.HasAsync(part, token)
-            || await move.HasAsync(move.Keys.Mirrors, token) || await move.HasAsync(move.Keys.Partial, token)) return null;
-        // The silo is active already, so a grain may have written to the provider.
-        await move.NoteOutsidersAsync(services.GetRequiredService<ILocalSiloDetails>().Name, token);
-        return $"The {what} are written to the store since their move began, but this silo has only the old provider. It "
-            + $"would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{name}\") after that provider. To go "
-            + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{name}\") instead, and copy out. If this silo never uses "
-            + "the provider, call GrainStateMove.BeginAsync on one that has the move.";
+        foreach (SiloProvider provider in unmovable.All)
+            if (await Guard.JudgeAsync(provider, token) != ProviderRefusal.None) return UnmovableProviders.Explain(provider.Name);
+        return await subscriptions.FindRefusalAsync(Guard, token);
     }
 
     [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]

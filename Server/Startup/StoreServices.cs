@@ -27,7 +27,8 @@ internal static class StoreServices
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
         services.AddSingleton<LateFormation>().AddSingleton<Job>(provider => provider.GetRequiredService<LateFormation>());
         services.AddSingleton(provider => new OtherProviders(services, provider)).AddSingleton<OtherProviderGuard>()
-            .AddSingleton(provider => new SubscriptionStorages(services, provider, provider.GetRequiredService<OtherProviders>()))
+            .AddSingleton(provider => new UnmovableProviders(services, provider, provider.GetRequiredService<OtherProviders>()))
+            .AddSingleton(_ => new SubscriptionStorages(services))
             .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
         services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSiloHealth();

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
@@ -9,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// Finds a stream provider that lacks the grain storage of its own name, although earlier silos had one. Orleans would
 /// look for the subscriptions in <c>PubSubStore</c>, and find none.
 /// </summary>
-internal sealed class SubscriptionStorages(IServiceCollection registered, IServiceProvider services, OtherProviders others)
+internal sealed class SubscriptionStorages(IServiceCollection registered)
 {
     /// <summary>The stream providers without a storage of their own name.</summary>
     private string[] Lacking => field ??= [.. registered
@@ -19,18 +18,16 @@ internal sealed class SubscriptionStorages(IServiceCollection registered, IServi
     public bool MayLackOne => Lacking is not [];
 
     /// <returns>Null if the silo lacks none.</returns>
-    public async Task<string?> FindRefusalAsync(CancellationToken token)
+    public async Task<string?> FindRefusalAsync(MoveGuard guard, CancellationToken token)
     {
         foreach (string name in Lacking)
         {
-            var move = new MoveKeys(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
-            if (await services.GetStore().ScanAsync(KeyRange.Prefix(move.Of("")), new(Limit: 1) { KeysOnly = true }, token)
-                .AnyAsync(token))
+            if (await guard.MoveOf(name).FindAsync(token) is not null)
             {
                 return $"The subscriptions of the stream provider '{name}' have moved with the grain storage of that name, "
                     + $"which this silo lacks. Add AddOrleansRaftGrainStorage(\"{name}\").";
             }
-            if (await others.LeavesBehindAsync(name, token))
+            if (await guard.JudgeAsync(new(name, ProviderUse.Own), token) != ProviderRefusal.None)
             {
                 return $"The subscriptions of the stream provider '{name}' are in another provider's grain storage of that "
                     + $"name, which this silo lacks. Add that storage and MoveIntoOrleansRaft(\"{name}\"). "

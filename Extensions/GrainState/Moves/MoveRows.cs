@@ -17,6 +17,14 @@ internal enum MoveStage : byte
     Finished = 3,
 }
 
+/// <summary>A storage's move. One out of the store, or of version 0.3.0, does not say what it has.</summary>
+/// <param name="HasStates">Whether a silo has had the move in for the storage's states.</param>
+/// <param name="HasReminders">Whether a silo has had it for the reminders.</param>
+internal readonly record struct FoundMove(MoveStage Stage, bool HasStates, bool HasReminders)
+{
+    public bool IsFinished => Stage == MoveStage.Finished;
+}
+
 /// <summary>The last report of a copy into the store, for tools.</summary>
 /// <param name="Phase"><c>copying</c>, <c>comparing</c>, <c>complete</c> or <c>incomplete</c>.</param>
 internal sealed record MoveAccount(string Phase, DateTimeOffset At, (string Name, long Count)[] Counts, string[] Problems)
@@ -69,6 +77,11 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
             rest = rest with { Start = KeyRange.Prefix(keys.Of("")).End };
         }
     }
+
+    /// <returns>Null if the storage has no move.</returns>
+    public async Task<FoundMove?> FindAsync(CancellationToken token) => await ReadStageAsync(token) is { } stage
+        ? new FoundMove(stage, await HasAsync(keys.MovesStates, token), await HasAsync(keys.MovesReminders, token))
+        : null;
 
     /// <returns>Null if no silo has taken part yet.</returns>
     public async Task<MoveStage?> ReadStageAsync(CancellationToken token) =>

@@ -161,6 +161,7 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(cluster.Services, new RecordStore(store),
             new GrainKeys("transactional", cluster.Services.GetCluster().ServiceId, "Default"),
             cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default"),
+            new MovedStates(ElsewhereRow.Transactions + "Default", cluster.Services),
             death ?? cluster.Services.GetRequiredService<OwnDeath>()).Create<Balance>(_state);
 
     private sealed class LostSilo : ILocalSiloDetails

@@ -60,15 +60,15 @@ public sealed class KeptRowTests : IAsyncLifetime
     public async Task The_providers_for_transactions_and_events_refuse_a_state_that_has_moved_into_a_grain_storage()
     {
         _other = await OtherStorage.StartPostgresAsync();
-        await _cluster.DeployAsync(silo => Before(silo.UseTransactions().AddStateStorageBasedLogConsistencyProviderAsDefault()));
+        await _cluster.DeployAndRecordAsync(
+            silo => Before(silo.UseTransactions().AddStateStorageBasedLogConsistencyProviderAsDefault()));
         Assert.Equal("old", await Transactional.Append("old"));
         await _cluster.Grains.GetGrain<IMovedJournal>(1).Raise();
         await _cluster.DeployAsync(Move);
         Assert.True(await _cluster.Move.CopyInAsync(_other.Source) is { IsComplete: true });
         await _cluster.Move.FinishAsync();
 
-        await _cluster.DeployAsync(silo =>
-            silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault());
+        await _cluster.DeployAsync(Own);
         Assert.Contains("has moved into the grain storage 'Default'",
             $"{await Assert.ThrowsAnyAsync<Exception>(() => Transactional.Append("new"))}");
         Assert.Contains("has moved into the grain storage 'Default'", await _cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
@@ -76,6 +76,15 @@ public sealed class KeptRowTests : IAsyncLifetime
 
         await _cluster.DeployAsync(silo => silo.UseTransactions());
         Assert.Equal("oldnew", await Transactional.Append("new"));
+
+        // No grain reads its state while the setting is there.
+        await _cluster.DeployAndRecordAsync(Own + MovingCluster.BeginEmpty("Default"));
+        await _cluster.DeployAsync(Own);
+        Assert.Equal("new", await Transactional.Append("new"));
+        await _cluster.Grains.GetGrain<IMovedJournal>(1).Raise();
+
+        static void Own(ISiloBuilder silo) =>
+            silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault();
     }
 
     [PostgresFact]

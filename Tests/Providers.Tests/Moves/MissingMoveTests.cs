@@ -57,20 +57,20 @@ public sealed class MissingMoveTests
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
         await using var cluster = new MovingCluster();
-        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo.UseOrleansRaft().AddMemoryGrainStorage("memory"), "Default"));
+        await cluster.DeployAndRecordAsync(silo => other.AddTo(silo.UseOrleansRaft().AddMemoryGrainStorage("memory"), "Default"));
         await Note(1).Write("old");
         Assert.Matches(@"^storage=Default \S+ stage=no-move copy=none\n\(1 rows\)$", await cluster.RunAsync("moves"));
         // An application that mixes providers for good keeps its indexes.
         Assert.True(await cluster.Silo.GetRequiredService<SiloStates>().HaveArrivedAsync(default));
 
-        await cluster.DeployAsync(BeginEmpty("Other"));
+        await cluster.DeployAsync(MovingCluster.BeginEmpty("Other"));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => Note(1).Read());
         Assert.Contains("add 'Default' to the setting OrleansRaft:BeginEmpty", $"{refusal}");
         SiloStates states = cluster.Silo.GetRequiredService<SiloStates>();
         await Assert.ThrowsAsync<InvalidOperationException>(() => new StateQueries(states, cluster.Silo)
             .ListAsync<string>(states.KindOf("Default", Note(1).GetGrainId().Type, "state"), after: null, default));
 
-        await DeployAndRecordAsync(cluster, BeginEmpty("Other, Default"));
+        await cluster.DeployAndRecordAsync(MovingCluster.BeginEmpty("Other, Default"));
         Assert.Null(await Note(1).Read());
         await cluster.DeployAsync(_ => { });
         Assert.Null(await Note(1).Read());
@@ -86,7 +86,7 @@ public sealed class MissingMoveTests
         await using var cluster = new MovingCluster();
         await cluster.DeployAsync(_ => { });
         await cluster.Grains.GetGrain<IIntegerNote>(1).Write("here");
-        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo, "Default"));
+        await cluster.DeployAndRecordAsync(silo => other.AddTo(silo, "Default"));
         await cluster.DeployAsync(_ => { });
         Assert.Equal("here", await cluster.Grains.GetGrain<IIntegerNote>(1).Read());
     }
@@ -106,33 +106,46 @@ public sealed class MissingMoveTests
     }
 
     [RedisFact]
+    public async Task A_silo_does_not_start_with_reminders_that_have_not_moved_while_it_moves_states()
+    {
+        Exception? refusal = await ReplaceRemindersAsync(
+            silo => silo.UseOrleansRaftReminders().AddMemoryGrainStorageAsDefault().MoveIntoOrleansRaft());
+        Assert.Contains("add 'reminder-table' to the setting", $"{refusal}");
+    }
+
+    [RedisFact]
+    public async Task A_silo_does_not_start_with_reminders_that_join_a_finished_move()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        Action<ISiloBuilder> states = silo => other.AddTo(silo, "Default"), move = silo => silo.MoveIntoOrleansRaft();
+        await cluster.DeployAndRecordAsync(states + move + other.AddRemindersTo);
+        Assert.True((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
+        await cluster.Move.FinishAsync();
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
+            () => cluster.DeployAsync(states + other.AddRemindersTo + move));
+        Assert.Contains("has finished without them", $"{refusal}");
+    }
+
+    [RedisFact]
     public async Task A_silo_starts_without_reminders_that_may_stay_behind() =>
-        Assert.Null(await ReplaceRemindersAsync(BeginEmpty("reminder-table")));
+        Assert.Null(await ReplaceRemindersAsync(MovingCluster.BeginEmpty("reminder-table")));
 
     [RedisFact]
     public async Task A_silo_does_not_start_without_the_storage_of_subscriptions_that_have_not_moved()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
         await using var cluster = new MovingCluster();
-        await DeployAndRecordAsync(cluster, silo => other.AddTo(silo.AddMemoryStreams("news"), "news"));
+        await cluster.DeployAndRecordAsync(silo => other.AddTo(silo.AddMemoryStreams("news"), "news"));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync(silo => silo.AddMemoryStreams("news")));
         Assert.Contains("are in another provider's grain storage of that name", $"{refusal}");
     }
-
-    private static Action<ISiloBuilder> BeginEmpty(string names) =>
-        silo => silo.Services.PostConfigure<OrleansRaftSiloOptions>(options => options.BeginEmpty = names);
 
     private static async Task<Exception?> ReplaceRemindersAsync(Action<ISiloBuilder> deployment)
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
         await using var cluster = new MovingCluster();
-        await DeployAndRecordAsync(cluster, other.AddRemindersTo);
+        await cluster.DeployAndRecordAsync(other.AddRemindersTo);
         return await Record.ExceptionAsync(() => cluster.DeployAsync(deployment));
-    }
-
-    private static async Task DeployAndRecordAsync(MovingCluster cluster, Action<ISiloBuilder> deployment)
-    {
-        await cluster.DeployAsync(deployment);
-        await Wait.UntilAsync(() => Task.FromResult(cluster.Silo.GetRequiredService<OtherProviderGuard>().HasEnded));
     }
 }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Migration;
+using Orleans.Raft.Server;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -25,12 +26,22 @@ internal sealed class MovingCluster : IAsyncDisposable
         .Configure<TransactionalStateOptions>(
             locks => locks.LockTimeout = locks.LockAcquireTimeout = locks.PrepareTimeout = Wait.Deadline);
 
+    public static Action<ISiloBuilder> BeginEmpty(string names) =>
+        silo => silo.Services.PostConfigure<OrleansRaftSiloOptions>(options => options.BeginEmpty = names);
+
     public async Task DeployAsync(Action<ISiloBuilder> deployment)
     {
         _deployment = deployment;
         await (_cluster.Silos.Count == 0 ? _cluster.DeployAsync() : _cluster.RestartSiloAsync(_cluster.Silos[0]));
         foreach (GrainStateMove move in Silo.GetKeyedServices<GrainStateMove>(KeyedService.AnyKey))
             await Wait.UntilAsync(() => move.HasBegunAsync());
+    }
+
+    /// <summary>Also waits until the silo has recorded its providers and its <c>BeginEmpty</c>.</summary>
+    public async Task DeployAndRecordAsync(Action<ISiloBuilder> deployment)
+    {
+        await DeployAsync(deployment);
+        await Wait.UntilAsync(() => Task.FromResult(Silo.GetRequiredService<OtherProviderGuard>().HasEnded));
     }
 
     /// <summary>Runs a line of the shell, and returns its output.</summary>
