@@ -40,4 +40,8 @@ public sealed class GrainStateMutations
     [Fact]
     public void Detects_an_expired_state_that_returns_from_a_kept_row() => Mutation.IsFound(
         FaultPoint.ExpiryUncoversKeptRow, "a grain reads 'old' instead of ''", KeptRowRun.Check);
+
+    [Fact]
+    public void Detects_data_that_begins_empty_after_a_move_of_other_data() => Mutation.IsFound(
+        FaultPoint.MoveCountsForAllData, "begins empty", DeploymentRun.Check);
 }
