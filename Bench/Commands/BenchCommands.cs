@@ -30,6 +30,7 @@ internal static class BenchCommands
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),
         RangeCommand.Create(options),
+        PausesCommand.Create(options),
         EtcdCommand.Create(options),
         new RivalsCommand(options).Create(),
         StartCommand.Create(options),

@@ -1,0 +1,102 @@
+using System.Diagnostics;
+using System.Text;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Measures how long single puts wait while their group deletes a large range, and while it splits.</summary>
+/// <param name="clients">The first one asks for the work.</param>
+internal sealed class PutPauses(
+    IKeyValueStore[] clients, IClusterAdministration administration, CancellationToken cancellation)
+{
+    private const int ValueBytes = 256;
+    private const int BatchRows = 900;
+
+    /// <summary>Puts continue so long after the work, to meet the followers' count and the next checkpoint.</summary>
+    private static readonly TimeSpan s_afterwards = TimeSpan.FromSeconds(10);
+
+    /// <summary>One key stays in the group at its split, and the other goes to the new group.</summary>
+    private static readonly byte[][] s_probes = ["a"u8.ToArray(), "z"u8.ToArray()];
+
+    /// <summary>Fills a new cluster of one group, deletes its first rows, and splits the rest in the middle.</summary>
+    public static async Task RunAsync(ScalePlan plan, int deleted, CancellationToken cancellation)
+    {
+        using var scratch = ScratchDirectory.Create(plan.Directory, "pauses");
+        await using ScaleCluster cluster = await ScaleCluster.StartAsync(
+            plan, scratch.Path, ["--engine", "Disk", "--groups", "1", "--split-size", "1048576"], cancellation);
+        await using SiloClient other =
+            await SiloClient.ConnectAsync(cluster.Silos.Gateways, TimeSpan.FromMinutes(1), cancellation);
+        var pauses = new PutPauses([cluster.Store, other.Silos.Store], cluster.Administration, cancellation);
+        await pauses.FillAsync(deleted + plan.Keys);
+        await pauses.MeasureAsync("warm-up", () => Task.CompletedTask);
+
+        var table = new MarkdownTable("work", "ms", "slowest put of the same client, low key, ms", "high key",
+            "of another client, low key", "high key");
+        table.Add(await pauses.MeasureAsync("none", () => Task.CompletedTask));
+        table.Add(await pauses.MeasureAsync($"delete of {deleted:N0} rows", () => pauses.DeleteAsync(deleted)));
+        table.Add(await pauses.MeasureAsync($"split of {(long)plan.Keys * ScaleRows.RowBytes >> 20:N0} MiB",
+            () => pauses.SplitAsync(KeyOf(deleted + (plan.Keys / 2)))));
+        table.Write(Console.Out);
+    }
+
+    private static byte[] KeyOf(int number) => Encoding.ASCII.GetBytes($"key-{number:D12}");
+
+    private async Task FillAsync(int keys)
+    {
+        foreach (int[] numbers in Enumerable.Range(0, keys).Chunk(BatchRows))
+        {
+            byte[] values = new byte[numbers.Length * ValueBytes];
+            Random.Shared.NextBytes(values);
+            await clients[0].BatchAsync([.. numbers.Select((number, i) =>
+                new WriteOperation(KeyOf(number), values.AsMemory(i * ValueBytes, ValueBytes)))], cancellation);
+        }
+        if ((await administration.GetStatusAsync(cancellation)).Groups.Count(group => group.Group.Value != 0) != 1)
+            throw new BenchException("The group has split while it was filled. Run the measurement again.");
+    }
+
+    private async Task DeleteAsync(int rows)
+    {
+        long removed = await clients[0].DeleteRangeAsync(new KeyRange(KeyOf(0), KeyOf(rows)), default, cancellation);
+        if (removed != rows) throw new BenchException($"The delete has removed {removed} rows instead of {rows}.");
+    }
+
+    private async Task SplitAsync(byte[] key)
+    {
+        AdministrationAnswer answer;
+        while ((answer = await administration.AdministerAsync(new SplitRequest(key), cancellation)).Status
+            == AdministrationStatus.UnderWay)
+            await Task.Delay(100, cancellation);
+        if (answer.Status != AdministrationStatus.Done) throw new BenchException(answer.Text);
+    }
+
+    private async Task<string[]> MeasureAsync(string name, Func<Task> work)
+    {
+        async Task<TimeSpan> WorkAsync()
+        {
+            long start = Stopwatch.GetTimestamp();
+            await work();
+            TimeSpan time = Stopwatch.GetElapsedTime(start);
+            await Task.Delay(s_afterwards, cancellation);
+            return time;
+        }
+
+        Task<TimeSpan> running = WorkAsync();
+        TimeSpan[] slowest =
+            await Task.WhenAll(clients.SelectMany(client => s_probes.Select(key => ProbeAsync(client, key, running))));
+        return [name, .. slowest.Prepend(await running).Select(time => $"{time.TotalMilliseconds:N0}")];
+    }
+
+    /// <summary>Returns the longest put. The pause between puts leaves the processors to the silos.</summary>
+    private async Task<TimeSpan> ProbeAsync(IKeyValueStore client, byte[] key, Task until)
+    {
+        TimeSpan slowest = default;
+        while (!until.IsCompleted)
+        {
+            long start = Stopwatch.GetTimestamp();
+            await client.PutAsync(key, new byte[1], cancellationToken: cancellation);
+            slowest = TimeSpan.FromTicks(Math.Max(slowest.Ticks, Stopwatch.GetElapsedTime(start).Ticks));
+            await Task.Delay(2, cancellation);
+        }
+        return slowest;
+    }
+}
