@@ -695,4 +695,10 @@ internal enum FaultPoint
     /// empty in the store only by an explicit decision.
     /// </summary>
     MoveCountsForAllData,
+
+    /// <summary>
+    /// A row that changes while its range is counted is left out of the count. Breaks: a count that is made before its
+    /// entry stays exact.
+    /// </summary>
+    ChangeDuringCountLost,
 }

@@ -1,8 +1,13 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Range deletes and counts: group by group, in key order.</content>
 public sealed partial class KvClient
 {
+    /// <summary>Enough to find the leader among three replicas.</summary>
+    private const int MostRefusalsToCount = 3;
+
     private async Task<long> CountCoreAsync(KeyRange range, ReadOptions options, CancellationToken cancellationToken)
     {
         range = await PrepareRangeAsync("Counting", range, options.Family, cancellationToken);
@@ -56,6 +61,17 @@ public sealed partial class KvClient
             if (stop is not null && new KeyRange(from, to).Contains(stop)) to = stop;
             // The session repeats a part's first answer, so a part is only sent anew if it was certainly refused.
             byte[] delete = Operation.DeleteRange(family, new KeyRange(from, to), Options.MostListedRows);
+            // The group's totals describe its whole range.
+            bool isWhole = from.AsSpan().SequenceEqual(group.Start) && to.AsSpan().SequenceEqual(group.End);
+            if (!isWhole && !IsOneKey(from, to))
+            {
+                (byte[]? locked, deadline) = await CountAheadAsync(group.Group, delete, deadline, token);
+                if (locked is not null && new KeyRange(from, to).Contains(locked) && Now < deadline)
+                {
+                    stop = locked.AsSpan().SequenceEqual(from) ? [.. from, 0] : locked;
+                    continue;
+                }
+            }
             OperationAnswer answer =
                 await Send(group.Group, RequestKind.Write, delete, deadline, expected: null, canMove: false, token);
             if (answer.Status == AnswerStatus.Counted)
@@ -76,6 +92,32 @@ public sealed partial class KvClient
                 throw new UnavailableException("No replica could delete the range before the deadline "
                     + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");
         }
+    }
+
+    private static bool IsOneKey(byte[] from, byte[] to) => to is [.., 0] && to.AsSpan(..^1).SequenceEqual(from);
+
+    /// <summary>
+    /// Lets the leader count the rows of a delete. This bypasses the write lane, so that the client's other writes
+    /// continue. Any failure ends it, because the delete works without it.
+    /// </summary>
+    /// <returns>The first locked key, if the leader names one, and the delete's deadline, which a long count renews.
+    /// </returns>
+    private async Task<(byte[]? Locked, TimeSpan Deadline)> CountAheadAsync(
+        GroupId group, byte[] delete, TimeSpan deadline, CancellationToken token)
+    {
+        TimeSpan countDeadline = deadline;
+        for (int refusals = 0; refusals < MostRefusalsToCount && Now < countDeadline && !_disposed;)
+        {
+            token.ThrowIfCancellationRequested();
+            GroupReply reply = await Attempt.WithinAsync(
+                Connection.ExecuteAsync(group, CountAheadRequest.Encode(delete)), countDeadline - Now, _time);
+            if (reply.Status == GroupReplyStatus.NotLeader) refusals++;
+            else if (reply.Answers.Span is [(byte)CountAheadStatus.Counting]) deadline = NextDeadline();
+            else if (reply.Answers.Span is [(byte)CountAheadStatus.Locked, _, ..])
+                return (reply.Answers[1..].ToArray(), deadline);
+            else break;
+        }
+        return (null, deadline);
     }
 
     /// <summary>Checks a range and the cluster's feature level, and returns a copy of the range.</summary>

@@ -139,6 +139,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     /// <summary>Counts the rows from a key on, on a worker, for <see cref="CutFrom"/>.</summary>
     public Task PrepareCutAsync(byte[] key)
     {
+        if (FindCountedFrom(key) is not null) return Task.CompletedTask;
         _cut = (key, _changes, CountAsync(View()));
         return _cut.Value.Totals;
 
@@ -159,6 +160,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         _nextClip = _nextClip?.Below(key);
         _changes++;
         _survey = null;
+        _counts?.Clear();
         return new DiskRowView(_access, families, pinned);
     }
 
@@ -166,6 +168,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     {
         _changes++;
         _survey = null;
+        _counts?.Clear();
         for (int i = 0; i < _families.Length; i++)
         {
             other[(ColumnFamily)i].ShiftDeadlines(shiftMilliseconds);
@@ -245,6 +248,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
     private RowTotals[] CountFrom(ReadOnlySpan<byte> key)
     {
+        if (FindCountedFrom(key) is { } counted) return counted;
         if (_cut is { Totals.IsCompletedSuccessfully: true } cut && cut.Changes == _changes
             && key.SequenceEqual(cut.Key))
             return cut.Totals.Result;

@@ -69,7 +69,8 @@ public sealed partial class Replica
         if (isSplitOff && own.Base!.Changes is { } changes) replica._changes.Restart(changes);
         if (isSplitOff) replica.Maintenance.Changed.Inherit(own.Base!.Periods);
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
-            replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval);
+            replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval,
+                peersStartSoon: isSplitOff && state.Rows.OnDisk is not null);
         return replica;
     }
 

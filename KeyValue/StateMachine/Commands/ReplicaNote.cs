@@ -13,16 +13,31 @@ internal enum NoteKind : byte
 
     /// <summary>Compute the digest of the state at this entry, and compare it with the other replicas'.</summary>
     Compare = 4,
+
+    /// <summary>Asks for nothing. Like any entry, it tells the followers that the earlier ones are committed.</summary>
+    Empty = 5,
+
+    /// <summary>Track how the totals change from a key on. The content is that key.</summary>
+    BeginCount = 6,
+
+    /// <summary>The content is the totals of those rows as they were at the <see cref="BeginCount"/> note.</summary>
+    Counted = 7,
 }
 
 /// <summary>The content of <see cref="OperationKind.Note"/>.</summary>
+/// <param name="Image">The id of the image, or of the count.</param>
 internal readonly record struct ReplicaNote(NoteKind Kind, ulong Image = 0)
 {
+    /// <summary>Only the notes of a count have one.</summary>
+    public ReadOnlyMemory<byte> Content { get; init; }
+
     /// <summary>Reads the fields after the operation's kind byte.</summary>
     public static bool TryRead(scoped ref ByteReader reader, out ReplicaNote note)
     {
         bool read = reader.TryByte(out byte kind) & reader.TryUInt64(out ulong image);
-        note = new ReplicaNote((NoteKind)kind, image);
+        ReadOnlySpan<byte> content = default;
+        read = read && (kind < (byte)NoteKind.BeginCount || reader.TryBlock(out content));
+        note = new ReplicaNote((NoteKind)kind, image) { Content = content.ToArray() };
         return read && Enum.IsDefined(note.Kind);
     }
 
@@ -32,6 +47,7 @@ internal readonly record struct ReplicaNote(NoteKind Kind, ulong Image = 0)
         buffer.Byte((byte)OperationKind.Note);
         buffer.Byte((byte)Kind);
         buffer.UInt64(Image);
+        if (Kind >= NoteKind.BeginCount) buffer.Block(Content.Span);
         return buffer.ToArray();
     }
 }

@@ -24,6 +24,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Transactions that add rows to queues.</summary>
     public const int EnqueueInTransaction = 3;
 
+    /// <summary>The notes that count the rows of a split before it is proposed.</summary>
+    public const int CountedSplits = 3;
+
     /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.

@@ -30,14 +30,17 @@ public sealed partial class GroupState
     private Outcome? FindRangeRefusal(in ParsedOperation delete)
     {
         if (!Descriptor.ContainsRange(delete.Key, delete.End)) return AnswerStatus.WrongRange;
-        return Transactions.Locks.FirstLocked(delete.Family, delete.Key, delete.End) is { } locked
-            && !Faults.Has(FaultPoint.RangeDeletePassesLock)
-            ? new Outcome(AnswerStatus.Mismatch, locked[..Math.Min(locked.Length, Limits.MaxValueBytes)].ToArray())
+        return FirstLockedIn(in delete) is { } locked
+            ? new Outcome(AnswerStatus.Mismatch, locked[..Math.Min(locked.Length, Limits.MaxValueBytes)])
             : null;
     }
 
+    internal byte[]? FirstLockedIn(in ParsedOperation delete) => Faults.Has(FaultPoint.RangeDeletePassesLock)
+        ? null
+        : Transactions.Locks.FirstLocked(delete.Family, delete.Key, delete.End)?.ToArray();
+
     /// <summary>Names a range that covers the group as "all", so that rows on disk need not be counted.</summary>
-    private KeyRange RowsToDelete(in ParsedOperation delete) =>
+    internal KeyRange RowsToDelete(in ParsedOperation delete) =>
         IsWholeGroup(delete.Key, delete.End) ? KeyRange.All : new KeyRange(delete.Key.ToArray(), delete.End.ToArray());
 
     private bool IsWholeGroup(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>

@@ -9,7 +9,8 @@ internal static class FuzzMaintenance
 
     public static byte[] Any(FuzzRandom random) => random.Below(4) switch
     {
-        0 => new ReplicaNote((NoteKind)(1 + random.Below(4)), random.Number()).Encode(),
+        0 => new ReplicaNote((NoteKind)(1 + random.Below(7)), random.Number()) { Content = FuzzBatches.Key(random) }
+            .Encode(),
         1 => Operation.RaiseVersions(BaseVersion, KeyRange.Of(FuzzBatches.Key(random))),
         _ => Operation.Load(BaseVersion, [Row(random), Row(random)], new ByteBuffer(),
             random.OneIn(2) ? OperationKind.Load : OperationKind.LoadUnlessEnded),

@@ -115,13 +115,13 @@ public sealed class RangeDeleteTests
         (Term term, TimeSpan start) = (leader.Status.Term, cluster.Time.Now);
         foreach (NodeName node in cluster.Names) cluster.EngineOf(node).Latency = () => cluster.Time.AfterAsync(Seconds(5));
 
-        // The put comes first in the same entry, and changes what was counted.
+        // The put changes what is counted.
         Running<bool> put = cluster.Begin(() => client.PutAsync("a-new", "1"));
         Assert.Equal(1501, cluster.DeletePrefix(client, "a"));
         Assert.True(put.Result);
-        // The repeated attempts do not count again.
+        // The leader counts once, however often the client asks, and then the followers do.
         cluster.WaitForEqualReplicas();
-        Assert.InRange(cluster.Time.Now - start, Seconds(5), Seconds(9));
+        Assert.InRange(cluster.Time.Now - start, Seconds(10), Seconds(14));
         Assert.Equal((term, 0L), (leader.Status.Term, leader.State.KeyValueBytes));
     }
 

@@ -18,6 +18,11 @@ public sealed class RangeMutations
         faults => Task.Run(() => RowsPropertyTests.RunAsync(RowsKind.Model, seed: 1, faults)).GetAwaiter().GetResult());
 
     [Fact]
+    public void Detects_a_change_that_is_missing_from_a_count() => Mutation.IsFound(
+        FaultPoint.ChangeDuringCountLost, "the totals differ",
+        faults => RangeCountTests.RunAsync(seed: 1, faults).GetAwaiter().GetResult());
+
+    [Fact]
     public void Detects_a_watcher_that_misses_a_large_range_delete() => Mutation.IsFound(
         FaultPoint.RangeDeleteHiddenFromWatchers, "was not told",
         faults => new RangeDeleteTests(faults).Watchers_get_each_key_of_a_small_delete_and_start_again_after_a_large_one());

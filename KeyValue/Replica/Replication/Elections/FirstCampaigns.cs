@@ -39,11 +39,14 @@ internal sealed class FirstCampaigns
         return state.VotedFor == own.Id ? host.Now + host.ReplicaOptions.ElectionTimeout : null;
     }
 
-    public void Expect(TimeSpan from, TimeSpan heartbeatInterval)
+    /// <param name="peersStartSoon">
+    /// Whether the peers start within moments, as after a split that was announced. Two shorter pauses then come first.
+    /// </param>
+    public void Expect(TimeSpan from, TimeSpan heartbeatInterval, bool peersStartSoon)
     {
-        _left = MostCampaigns;
+        _left = peersStartSoon ? MostCampaigns + 2 : MostCampaigns;
         _nextAt = from;
-        _pause = heartbeatInterval / 2;
+        _pause = heartbeatInterval / (peersStartSoon ? 8 : 2);
     }
 
     public void Tick(RaftNode core, TimeSpan now)

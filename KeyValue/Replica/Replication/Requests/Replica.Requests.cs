@@ -63,7 +63,9 @@ public sealed partial class Replica
         _report.CountWrites(effects.Commands);
         if (effects.SplitOff is { } splitOff) NoteSplit(entry.Index, splitOff);
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
-        if (effects.Note is { } note) Maintenance.OnNote(note);
+        if (effects.Note is not { } note) return;
+        Maintenance.OnNote(note);
+        SplitCounting.OnNote(State, note);
     }
 
     /// <summary>Reads a view on a worker. If that fails, the replica stops, and the result is null.</summary>

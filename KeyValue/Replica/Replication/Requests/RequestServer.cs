@@ -32,7 +32,9 @@ internal sealed class RequestServer(
         }
         if (request.Request.Kind == RequestKind.Watch)
         {
-            changes.OnRequest(request);
+            if (CountAheadRequest.TryDecode(request.Request, out ReadOnlySpan<byte> delete))
+                DeleteCounting.Serve(replica, request, delete);
+            else changes.OnRequest(request);
             return;
         }
         if (request.Request.Kind != RequestKind.StaleRead) replica.KeepAwake();

@@ -9,6 +9,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
 {
     // The middle of rows on disk, once a worker has looked for it.
     private (bool IsKnown, byte[]? Key) _middle;
+    private bool _hasCounted;
 
     public override void Apply(Replica replica)
     {
@@ -34,6 +35,12 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
             End(new SplitAnswer(SplitStatus.Refused, key, reason));
             return;
         }
+        if (!_hasCounted && SplitCounting.IsUseful(replica.State))
+        {
+            _hasCounted = true;
+            _ = CountAsync(replica, key!);
+            return;
+        }
         GroupDescriptor now = replica.State.Descriptor;
         Task<GroupReply> proposed = replica.ProposeOwn(Operation.Split(now, key, child,
             [.. Enumerable.Range(1, now.Replicas.Count).Select(id => new ReplicaId((ulong)id))]));
@@ -45,6 +52,12 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
     private async Task FindMiddleAsync(Replica replica, IRowsOnDisk disk, IRowView view)
     {
         using (view) _middle = (true, await replica.TryReadAsync(disk, () => RowWalk.FindMiddleKey(view)));
+        replica.Post(this);
+    }
+
+    private async Task CountAsync(Replica replica, byte[] key)
+    {
+        await SplitCounting.RunAsync(replica, key);
         replica.Post(this);
     }
 
@@ -71,6 +84,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
         AnswerStatus? status = reply.Status == GroupReplyStatus.Answered
             ? OperationAnswer.ReadAll(reply.Answers.Span)[0].Status
             : null;
+        if (status == AnswerStatus.Ok && _hasCounted) _ = SplitCounting.AnnounceAsync(replica);
         End(reply.Status switch
         {
             GroupReplyStatus.Answered when status == AnswerStatus.Ok => new SplitAnswer(SplitStatus.Split, key),

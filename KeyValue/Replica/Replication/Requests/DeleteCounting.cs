@@ -1,0 +1,49 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>Serves a <see cref="CountAheadRequest"/>. Only the leader counts, because only it answers writes.</summary>
+internal static class DeleteCounting
+{
+    /// <summary>How long a request waits for the count. It is less than the caller's time limit for one attempt.
+    /// </summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Call it within the replica's turn.</summary>
+    public static void Serve(Replica replica, RequestInput request, ReadOnlySpan<byte> operation)
+    {
+        GroupState state = replica.State;
+        ParsedOperation delete = ParsedOperation.Parse(operation, state.Limits, out AnswerStatus status);
+        if (status != AnswerStatus.Ok || delete.Kind != OperationKind.DeleteRange)
+            replica.Answer(request, GroupReply.Of(GroupReplyStatus.Malformed));
+        else if (!replica.CanPropose) replica.SendElsewhere(request);
+        else if (state.Rows is not DiskRows rows || state.IsFrozen
+            || !state.Descriptor.ContainsRange(delete.Key, delete.End))
+            Answer(replica, request, CountAheadStatus.Ready);
+        else if (state.FirstLockedIn(in delete) is { } locked)
+            Answer(replica, request, CountAheadStatus.Locked, locked);
+        else if (rows.CountAhead(delete.Family, state.RowsToDelete(in delete), (int)delete.Number) is { } count)
+            _ = AnswerLaterAsync(replica, request, EndAsync(replica, rows, count, delete.Family, (int)delete.Number));
+        else Answer(replica, request, CountAheadStatus.Ready);
+    }
+
+    private static async Task<CountAheadStatus> EndAsync(
+        Replica replica, DiskRows rows, RangeCount count, ColumnFamily family, int mostListed)
+    {
+        // If the rows cannot be read, the delete meets that failure again, and stops the replica.
+        await ((Task)count.ReadAsync(rows)).ConfigureAwait(
+            ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        // A small range is read again for its keys, so its count must not take the place of a useful one.
+        replica.Post(new ContinuationInput(_ =>
+        {
+            if (count.Totals is not { } totals || totals[(int)family].Count <= mostListed) rows.Counts.Remove(count);
+        }));
+        return CountAheadStatus.Ready;
+    }
+
+    private static async Task AnswerLaterAsync(Replica replica, RequestInput request, Task<CountAheadStatus> ended) =>
+        Answer(replica, request,
+            await Attempt.WithinAsync(ended, CountAheadStatus.Counting, LongestWait, replica.Host.Time));
+
+    private static void Answer(Replica replica, RequestInput request, CountAheadStatus status, byte[]? key = null) =>
+        replica.Answer(request,
+            new GroupReply(GroupReplyStatus.Answered, (byte[])[(byte)status, .. key ?? []], replica.Host.Name));
+}
