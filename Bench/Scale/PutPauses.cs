@@ -62,10 +62,12 @@ internal sealed class PutPauses(
 
     private async Task SplitAsync(byte[] key)
     {
-        AdministrationAnswer answer;
-        while ((answer = await administration.AdministerAsync(new SplitRequest(key), cancellation)).Status
-            == AdministrationStatus.UnderWay)
+        AdministrationAnswer answer = await administration.AdministerAsync(new SplitRequest(key), cancellation);
+        while (answer.Status == AdministrationStatus.UnderWay)
+        {
             await Task.Delay(100, cancellation);
+            answer = await administration.AdministerAsync(new SplitRequest(key) { IsRepeat = true }, cancellation);
+        }
         if (answer.Status != AdministrationStatus.Done) throw new BenchException(answer.Text);
     }
 
