@@ -46,6 +46,19 @@ internal sealed class BatchWriter(Database database)
         }
     }
 
+    public void Ingest(RocksFile file)
+    {
+        try
+        {
+            _activity = new("a write to its rows");
+            file.IngestInto(database);
+        }
+        finally
+        {
+            _activity = null;
+        }
+    }
+
     private string? TryWrite(RocksBatch batch, bool flushes)
     {
         using Database.Call call = database.Enter();

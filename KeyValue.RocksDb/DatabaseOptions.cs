@@ -3,6 +3,11 @@ namespace Orleans.Raft.KeyValue.RocksDb;
 /// <summary>How RocksDB is tuned. What is not named here keeps its default, including all checksums.</summary>
 internal static class DatabaseOptions
 {
+    public const int FileBytes = 32 << 20;
+
+    /// <summary>Large bursts of writing would delay the flushes of the node's log.</summary>
+    public const int BytesPerSync = 1 << 20;
+
     private const int WriteBuffers = 3;
 
     /// <summary>Makes options, which the caller destroys.</summary>
@@ -36,12 +41,11 @@ internal static class DatabaseOptions
             $"compression=kLZ4Compression",
             // A checkpoint makes a small file of one group, so few of these overlap. Each merge rewrites their ranges.
             $"level0_file_num_compaction_trigger=10",
-            $"target_file_size_base={32 << 20};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
+            $"target_file_size_base={FileBytes};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
             // The disk guard reserves room for two merges of this size.
             $"max_compaction_bytes={256 << 20};max_background_jobs=3",
             $"max_open_files={OpenFileLimit.OfThisProcess()}",
-            // Large bursts of writing would delay the flushes of the node's log.
-            $"bytes_per_sync={1 << 20};wal_bytes_per_sync={1 << 20}",
+            $"bytes_per_sync={BytesPerSync};wal_bytes_per_sync={BytesPerSync}",
             // The end of a long read would otherwise delete the files that it has kept, and hold up a replica's turn.
             $"avoid_unnecessary_blocking_io=true",
             // A small store would otherwise take a write buffer's worth of the disk at once.

@@ -190,6 +190,44 @@ internal static unsafe partial class Native
     [LibraryImport(Library)]
     public static partial void rocksdb_write(nint database, nint options, RocksBatch batch, ref nint error);
 
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_envoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_envoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_envoptions_set_bytes_per_sync(nint options, ulong bytes);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_sstfilewriter_create(nint writing, nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sstfilewriter_destroy(nint writer);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_sstfilewriter_open(nint writer, string path, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sstfilewriter_put(
+        nint writer, ReadOnlySpan<byte> key, nuint keyLength, ReadOnlySpan<byte> value, nuint valueLength, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_sstfilewriter_finish(nint writer, ref nint error);
+
+    [LibraryImport(Library)]
+    public static partial nint rocksdb_ingestexternalfileoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_ingestexternalfileoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_ingestexternalfileoptions_set_move_files(nint options, byte moves);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void rocksdb_ingest_external_file(
+        nint database, string[] paths, nuint count, nint options, ref nint error);
+
     private static string? Load()
     {
         // The build for musl lies beside the one for glibc, under a name of its own.

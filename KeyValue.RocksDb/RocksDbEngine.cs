@@ -33,6 +33,7 @@ public sealed class RocksDbEngine : DiskEngine
             });
             await disk.FlushDirectoryAsync("");
         }
+        await RunAsync(folder, () => RocksFile.DeleteAllIn(folder));
         try
         {
             Database database = await Task.Run(() => Database.Open(folder, writeBufferBytes, creates: false));

@@ -55,6 +55,8 @@ internal sealed class RocksRowEngine : IRowEngine
 
     public EngineStatus Status => _status;
 
+    public (long Least, long Most) FileBytes => (1 << 20, DatabaseOptions.FileBytes);
+
     public IEngineReader Snapshot() => new RocksReader(_database, isSnapshot: true);
 
     public IEngineBatch CreateBatch() => new RocksBatch();
@@ -77,6 +79,20 @@ internal sealed class RocksRowEngine : IRowEngine
             }
             throw;
         }
+    });
+
+    public IEngineFile CreateFile() => new RocksFile(_database);
+
+    /// <remarks>
+    /// RocksDB stops its writers meanwhile, so this takes its turn among the batches. No write waits inside RocksDB then.
+    /// The file's keys are in a new space, so no write buffer has to be flushed first.
+    /// </remarks>
+    public Task IngestAsync(IEngineFile file) => _writer.RunAsync(() =>
+    {
+        if (_status.Failure is { } earlier) throw earlier;
+        _batches.Ingest((RocksFile)file);
+        _reclaimer.NoteWrite();
+        return true;
     });
 
     public Task<T> RunAsync<T>(Func<T> work, bool isUrgent) => (isUrgent ? _readers : _background).RunAsync(work);

@@ -701,4 +701,10 @@ internal enum FaultPoint
     /// entry stays exact.
     /// </summary>
     ChangeDuringCountLost,
+
+    /// <summary>
+    /// A file is ingested before its space is durable in the engine's catalog. Breaks: a new space holds no rows of an
+    /// interrupted copy.
+    /// </summary>
+    IngestedBeforeNamed,
 }

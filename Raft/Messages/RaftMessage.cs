@@ -120,7 +120,7 @@ public sealed record InstallSnapshot(Term Term, EntryId Snapshot, Configuration 
 /// <param name="Snapshot">The last entry the snapshot covers.</param>
 /// <param name="OffsetBytes">Where <paramref name="Data"/> starts in the file.</param>
 /// <param name="TotalBytes">The file's length.</param>
-/// <param name="FileChecksum">CRC-32C of the whole file.</param>
+/// <param name="FileChecksum">CRC-32C of the whole file. From version 0.4.0 on, only that of the last chunk counts.</param>
 /// <param name="Data">At most 1 MiB.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotChunk(

@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
@@ -18,17 +19,17 @@ internal sealed class DiskCheckpoint : ICheckpoint
     {
         (_storage, _rows, _header) = (storage, (DiskRows)state.Rows, state.Header());
         _saving = _rows.BeginSaving(() => access.Spaces.Create(storage, isForInstallation: false));
+        IsDurable = !access.Faults.Has(FaultPoint.RowsNotFlushed);
     }
 
     public bool WritesInPlace => true;
 
-    /// <summary>Whether the changes are rows of a snapshot that arrives; see <see cref="RowSaving.WriteAsync"/>.
-    /// </summary>
-    public bool AreRowsNew { get; init; }
+    /// <summary>False only as a deliberate bug.</summary>
+    public bool IsDurable { get; set; }
 
     public async Task<SnapshotFile> WriteAsync() => (await _saving.Lease.WriteAsync(async () =>
     {
-        await _saving.WriteAsync(() => CheckpointHeader.Encode(_header, _saving.Totals), AreRowsNew);
+        await _saving.WriteAsync(() => CheckpointHeader.Encode(_header, _saving.Totals), IsDurable);
         return await CheckpointFile.WriteAsync(_storage, _header.LastApplied, _saving.Lease.Space.Id);
     }))!;
 

@@ -10,63 +10,48 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class DiskInstallation : IStateInstallation
 {
     /// <summary>About the most memory that an installation takes.</summary>
-    public const int MemoryBytes = 3 * BatchBytes;
-
-    private const int BatchBytes = 2 << 20;
+    public const int MemoryBytes = 3 * SpaceFiller.BatchBytes;
 
     private readonly EngineAccess _access;
     private readonly IReplicaStorage _storage;
-    private readonly (EntryId Last, uint Checksum) _expected;
+    private readonly EntryId _last;
     private readonly SpaceLease _lease;
-    private readonly DiskRows _rows;
+    private readonly DiskRowsBuilder _builder;
     private readonly GroupStateDecoder _decoder;
+    private IRows? _rows;
     private uint _checksum;
     private bool _isAdopted;
 
-    public DiskInstallation(
-        EngineAccess access, IReplicaStorage storage, EntryId last, uint checksum, StoreLimits limits)
+    public DiskInstallation(EngineAccess access, IReplicaStorage storage, EntryId last, long lengthBytes, StoreLimits limits)
     {
-        (_access, _storage, _expected) = (access, storage, (last, checksum));
+        (_access, _storage, _last) = (access, storage, last);
         _lease = access.Spaces.Create(storage, isForInstallation: true);
-        _rows = DiskRows.In(access, _lease);
-        _decoder = new GroupStateDecoder(limits, _rows) { Faults = access.Faults };
+        _builder = new DiskRowsBuilder(access, _lease, lengthBytes);
+        _decoder = new GroupStateDecoder(limits) { Faults = access.Faults, TakeRow = _builder.Add };
     }
 
     /// <summary>The file for the log to record; null until the installation is finished.</summary>
     public SnapshotFile? File { get; private set; }
 
-    public async Task AddAsync(ReadOnlyMemory<byte> part)
+    public Task AddAsync(ReadOnlyMemory<byte> part) => _builder.RunAsync(() =>
     {
-        _checksum = Crc32C.Append(_checksum, part.Span);
         _decoder.Add(part.Span);
-        if (_rows.UnsavedBytes < BatchBytes) return;
-
-        RowSaving saving = _rows.BeginSaving(() => _lease);
-        try
-        {
-            await _lease.WriteAsync(async () =>
-            {
-                await saving.WriteAsync(header: null, areNew: true);
-                return null;
-            });
-        }
-        finally
-        {
-            _rows.EndSaving(saving);
-        }
-    }
+        return _checksum = Crc32C.Append(_checksum, part.Span);
+    });
 
     public GroupState Complete() => _decoder.Complete();
 
-    public async Task FinishAsync()
+    public async Task FinishAsync(uint checksum)
     {
-        bool isWhole = _checksum == _expected.Checksum || _access.Faults.Has(FaultPoint.ReceivedSnapshotUnchecked);
-        if (!isWhole || Complete().LastApplied != _expected.Last)
-            throw new InvalidDataException($"the snapshot {_expected.Last} arrived damaged");
+        bool isWhole = _checksum == checksum || _access.Faults.Has(FaultPoint.ReceivedSnapshotUnchecked);
+        if (!isWhole || Complete().LastApplied != _last) throw new InvalidDataException($"the snapshot {_last} arrived damaged");
+        _rows = await _builder.FinishAsync();
+        Complete().ReplaceRows(_rows);
 
         // An earlier installation of the same snapshot may still be writing its file, and the last file counts.
         await _access.Spaces.WaitForWorkAsync(_storage.Group);
-        using var checkpoint = new DiskCheckpoint(_access, _storage, Complete()) { AreRowsNew = true };
+        using var checkpoint = new DiskCheckpoint(_access, _storage, Complete());
+        if (_access.Faults.Has(FaultPoint.InstallationNotFlushed)) checkpoint.IsDurable = false;
         File = await checkpoint.WriteAsync();
     }
 
@@ -74,7 +59,8 @@ internal sealed class DiskInstallation : IStateInstallation
 
     public ValueTask DisposeAsync()
     {
-        if (!_isAdopted) _rows.Dispose();
+        _builder.Dispose();
+        if (!_isAdopted) _rows?.Dispose();
         return default;
     }
 }

@@ -37,16 +37,20 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         ? new DiskCheckpoint(_access, storage, state)
         : files.BeginCheckpoint(storage, state);
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
-        state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint)
-        : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits)
-        : state.LastApplied.Index > LogIndex.Zero ? new ViewTransfer(state.Snapshot(), disk)
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst) =>
+        state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint, checksumFirst)
+        : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits, checksumFirst)
+        : state.LastApplied.Index > LogIndex.Zero ? new ViewTransfer(state, disk, checksumFirst)
         : null;
+
+    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => KeepsInMemory(storage.Group)
+        ? files.BeginRows(storage, expectedBytes)
+        : new DiskRowsBuilder(_access, _access.Spaces.Create(storage, isForInstallation: false), expectedBytes);
 
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>
         KeepsInMemory(storage.Group)
             ? files.BeginInstallation(storage, first, limits)
-            : new DiskInstallation(_access, storage, first.Snapshot, first.FileChecksum, limits);
+            : new DiskInstallation(_access, storage, first.Snapshot, first.TotalBytes, limits);
 
     public void Delete(GroupId group, ReplicaId replica) => _ = _access.Spaces.RetireAsync(group, replica);
 
@@ -55,13 +59,13 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public Task CloseAsync() => keeper.CloseAsync();
 
     /// <remarks>Reads the checkpoint's header within the turn, which is rare enough.</remarks>
-    private ViewTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits)
+    private ViewTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits, bool checksumFirst)
     {
         if (storage.Snapshot is not { } file || rows.PinCheckpoint() is not { } source) return null;
         try
         {
             using GroupState saved = Read(source, file, limits);
-            return new ViewTransfer(saved.Snapshot(), rows);
+            return new ViewTransfer(saved, rows, checksumFirst);
         }
         finally
         {
@@ -135,9 +139,9 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     private async Task<SnapshotFile> ConvertToDiskAsync(IReplicaStorage storage, SnapshotFile file, StoreLimits limits)
     {
         await _access.Spaces.TakeOverAsync(storage, file, recorded: null);
-        await using var installation = new DiskInstallation(_access, storage, file.Last, file.Checksum, limits);
+        await using var installation = new DiskInstallation(_access, storage, file.Last, file.LengthBytes, limits);
         await SnapshotFiles.ReadAsync(storage, file, _access.Faults, (piece, _) => installation.AddAsync(piece));
-        await installation.FinishAsync();
+        await installation.FinishAsync(file.Checksum);
         await storage.ReplaceSnapshotAsync(installation.File!);
         return installation.File!;
     }

@@ -9,7 +9,6 @@ internal sealed class FileInstallation(
     : IStateInstallation
 {
     private readonly EntryId _last = first.Snapshot;
-    private readonly uint _checksum = first.FileChecksum;
     private readonly GroupStateDecoder _decoder = new(limits, rows) { Faults = faults };
     private ISnapshotWriter? _writer;
     private bool _isAdopted;
@@ -23,10 +22,10 @@ internal sealed class FileInstallation(
 
     public GroupState Complete() => _decoder.Complete();
 
-    public async Task FinishAsync()
+    public async Task FinishAsync(uint checksum)
     {
         SnapshotFile file = await _writer!.FinishAsync();
-        bool isWhole = file.Checksum == _checksum || faults.Has(FaultPoint.ReceivedSnapshotUnchecked);
+        bool isWhole = file.Checksum == checksum || faults.Has(FaultPoint.ReceivedSnapshotUnchecked);
         if (!isWhole || Complete().LastApplied != _last)
             throw new InvalidDataException($"the snapshot {_last} arrived damaged");
     }

@@ -24,8 +24,10 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
     public ICheckpoint BeginCheckpoint(IReplicaStorage storage, GroupState state) =>
         new Checkpoint(storage, state.Lend());
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst) =>
         storage.Snapshot is { } file ? new FileTransfer(storage, file) : null;
+
+    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => new MemoryRowsBuilder(Owners);
 
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>
         new FileInstallation(storage, first, limits, new MemoryRows(Owners), faults);

@@ -35,7 +35,11 @@ internal interface IStateStorage
     /// Chooses what to send to a follower; null if a checkpoint must be taken first. Call it within the replica's turn.
     /// </summary>
     /// <param name="onlyCheckpoint">Whether the follower must get the later entries from the log.</param>
-    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint);
+    /// <param name="checksumFirst">Whether the follower needs the checksum with the first chunk, as version 0.3.0 does.</param>
+    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst);
+
+    /// <summary>Begins rows that will replace those of a replica's state.</summary>
+    IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes);
 
     /// <summary>Prepares for the snapshot that begins with a chunk.</summary>
     IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits);
@@ -72,7 +76,7 @@ internal interface IStateTransfer : IAsyncDisposable
     /// <summary>The length of the content; may be 0 until the first read has ended.</summary>
     long LengthBytes { get; }
 
-    /// <summary>The CRC-32C of the content; known after the first read.</summary>
+    /// <summary>The CRC-32C of the content; known once its end has been read, or earlier.</summary>
     uint Checksum { get; }
 
     Task<ReadOnlyMemory<byte>> ReadAsync(long offset, int mostBytes);
@@ -93,7 +97,7 @@ internal interface IStateInstallation : IAsyncDisposable
 
     /// <summary>Makes the complete state durable, in a file that the log's next write can record.</summary>
     /// <exception cref="InvalidDataException">The content is not what the leader announced.</exception>
-    Task FinishAsync();
+    Task FinishAsync(uint checksum);
 
     /// <summary>Makes the caller the owner of the state.</summary>
     void Adopt();

@@ -3,20 +3,37 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Encodes a state on disk for a follower, without a file. The first chunk must name the length and checksum of the
-/// whole content, so the state is read twice.
+/// Encodes a state on disk for a follower, without a file. The length follows from the rows' totals, and the checksum
+/// comes with the last chunk, so the rows are read once.
 /// </summary>
-/// <param name="snapshot">Belongs to the transfer.</param>
-internal sealed class ViewTransfer(GroupStateSnapshot snapshot, IRowsOnDisk disk) : IStateTransfer
+internal sealed class ViewTransfer : IStateTransfer
 {
     /// <summary>How much one piece of work reads, so that other work on the engine gets its turn.</summary>
     private const int SliceBytes = 1 << 20;
 
-    private GroupStateEncoder _encoder = new(snapshot);
-    private long _position;
+    private readonly GroupStateSnapshot _snapshot;
+    private readonly GroupStateSnapshot _header;
+    private readonly long _rowsBytes;
+    private readonly IRowsOnDisk _disk;
+    private readonly bool _checksumFirst;
+    private GroupStateEncoder _encoder;
     private long _lengthBytes;
 
-    public EntryId Last => snapshot.LastApplied;
+    // How much the encoder has written, and the checksum of that.
+    private long _position;
+    private uint _checksumSoFar;
+
+    /// <param name="state">Is sent as it is now.</param>
+    /// <param name="checksumFirst">Whether the first read must find the checksum. The rows are then read twice.</param>
+    public ViewTransfer(GroupState state, IRowsOnDisk disk, bool checksumFirst)
+    {
+        (_snapshot, _header, _disk, _checksumFirst) = (state.Snapshot(), state.Header(), disk, checksumFirst);
+        _rowsBytes = state.KeyValueBytes + (state.KeyCount * SnapshotFormat.For(state.Level).RowBytes)
+            + (state.Rows.CountDeadlines() * SnapshotFormat.DeadlineBytes);
+        _encoder = new GroupStateEncoder(_snapshot);
+    }
+
+    public EntryId Last => _snapshot.LastApplied;
 
     public long LengthBytes => Volatile.Read(ref _lengthBytes);
 
@@ -24,40 +41,59 @@ internal sealed class ViewTransfer(GroupStateSnapshot snapshot, IRowsOnDisk disk
 
     public async Task<ReadOnlyMemory<byte>> ReadAsync(long offset, int mostBytes)
     {
-        if (LengthBytes == 0)
-        {
-            Checksum = await SkipToAsync(long.MaxValue);
-            Volatile.Write(ref _lengthBytes, _position);
-        }
+        if (LengthBytes == 0) Volatile.Write(ref _lengthBytes, await MeasureAsync());
         if (offset < _position)
         {
             _encoder.Dispose();
-            (_encoder, _position) = (new GroupStateEncoder(snapshot), 0);
+            (_encoder, _position, _checksumSoFar) = (new GroupStateEncoder(_snapshot), 0, 0);
         }
         await SkipToAsync(offset);
-
-        byte[] data = new byte[(int)Math.Min(mostBytes, LengthBytes - offset)];
-        int filled = await disk.RunAsync(() => _encoder.Fill(data));
-        _position += filled;
-        return data.AsMemory(0, filled);
+        return await _disk.RunAsync(() => Read((int)Math.Min(mostBytes, LengthBytes - offset)));
     }
 
     public ValueTask DisposeAsync()
     {
         _encoder.Dispose();
-        snapshot.Dispose();
+        _snapshot.Dispose();
         return default;
     }
 
-    /// <summary>Reads up to an offset or the end, and returns the checksum of what it has read.</summary>
-    private async Task<uint> SkipToAsync(long offset)
+    private async Task<long> MeasureAsync()
     {
-        uint checksum = 0;
+        if (!_checksumFirst) return _rowsBytes + await _disk.RunAsync(MeasureHeader);
+        await SkipToAsync(long.MaxValue);
+        Checksum = _checksumSoFar;
+        return _position;
+    }
+
+    private long MeasureHeader()
+    {
+        using var encoder = new GroupStateEncoder(_header);
+        Span<byte> piece = stackalloc byte[4096];
+        long bytes = 0;
+        for (int filled = encoder.Fill(piece); filled > 0; filled = encoder.Fill(piece)) bytes += filled;
+        return bytes;
+    }
+
+    private byte[] Read(int bytes)
+    {
+        byte[] data = GC.AllocateUninitializedArray<byte>(bytes);
+        bool isLast = _position + bytes == LengthBytes;
+        if (_encoder.Fill(data) != bytes || (isLast && _encoder.Fill(stackalloc byte[1]) > 0))
+            throw new InvalidDataException($"the rows at {Last} do not have the size that their totals say");
+        _position += bytes;
+        _checksumSoFar = Crc32C.Append(_checksumSoFar, data);
+        if (isLast) Checksum = _checksumSoFar;
+        return data;
+    }
+
+    /// <summary>Reads up to an offset or the end.</summary>
+    private async Task SkipToAsync(long offset)
+    {
         for (int read = 1; _position < offset && read > 0; _position += read)
         {
             int most = (int)Math.Min(SliceBytes, offset - _position);
-            read = await disk.RunAsync(() => _encoder.AddToChecksum(ref checksum, most));
+            read = await _disk.RunAsync(() => _encoder.AddToChecksum(ref _checksumSoFar, most));
         }
-        return checksum;
     }
 }

@@ -62,11 +62,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
     private RowTotals Totals => _families[0].Totals + _families[1].Totals + _families[2].Totals;
 
-    /// <summary>Makes empty rows that are saved in a new space.</summary>
-    public static DiskRows In(EngineAccess access, SpaceLease lease) => new(access, new SavedRows(
-        new RowSource(access.Engine, lease), KeyClip.Whole, [long.MaxValue, long.MaxValue, long.MaxValue],
-        access.Cache.NewOwner()));
-
     public long CountOf(ColumnFamily family) => _families[(int)family].Totals.Count;
 
     public long CountDeadlines() => Totals.Deadlines;

@@ -86,11 +86,17 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
     /// As <see cref="DiskFailure.InUse"/> if damage has stopped the engine's writes. That damage may be in any
     /// replica's rows, so the caller goes on and keeps its log.
     /// </exception>
-    public async Task WriteAsync(IEngineBatch batch, bool isDurable)
+    public Task WriteAsync(IEngineBatch batch, bool isDurable) => WriteAsync(() => Engine.WriteAsync(batch, isDurable));
+
+    /// <summary>Adds the keys of a file.</summary>
+    /// <inheritdoc cref="WriteAsync(IEngineBatch, bool)"/>
+    public Task IngestAsync(IEngineFile file) => WriteAsync(() => Engine.IngestAsync(file));
+
+    private static async Task WriteAsync(Func<Task> write)
     {
         try
         {
-            await Engine.WriteAsync(batch, isDurable);
+            await write();
         }
         catch (CorruptionException damage)
         {

@@ -19,6 +19,9 @@ internal interface IRowEngine : IAsyncDisposable
     /// <summary>Recent figures. Reading them never waits.</summary>
     EngineStatus Status { get; }
 
+    /// <summary>The least bytes for which a file is cheaper than batches, and the size at which a file should end.</summary>
+    (long Least, long Most) FileBytes { get; }
+
     /// <summary>Opens a reader of the data as it is now.</summary>
     IEngineReader Snapshot();
 
@@ -30,6 +33,16 @@ internal interface IRowEngine : IAsyncDisposable
     /// </summary>
     /// <param name="batch">Must stay undisposed until the task ends.</param>
     Task WriteAsync(IEngineBatch batch, bool isDurable);
+
+    /// <summary>Begins a file for <see cref="IngestAsync"/>. It may wait for the disk.</summary>
+    IEngineFile CreateFile();
+
+    /// <summary>
+    /// Adds all keys of a finished file at once, and durably. Unlike a durable batch, this does not make the earlier
+    /// batches durable. After a failure the keys may have been added or not.
+    /// </summary>
+    /// <param name="file">Must stay undisposed until the task ends.</param>
+    Task IngestAsync(IEngineFile file);
 
     /// <summary>Runs work that may wait for the disk.</summary>
     /// <param name="isUrgent">Whether the work is short and a caller waits for it. It passes other work.</param>
@@ -76,6 +89,18 @@ internal interface IEngineBatch : IDisposable
 
     /// <summary>Deletes a half-open range that is not empty.</summary>
     void DeleteRange(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end);
+}
+
+/// <summary>
+/// Keys in ascending order, which pass neither the engine's log nor its caches. Its calls may wait for the disk. Not
+/// thread-safe.
+/// </summary>
+internal interface IEngineFile : IDisposable
+{
+    void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+
+    /// <summary>Ends the file, which must have a key.</summary>
+    void Finish();
 }
 
 /// <param name="DiskBytes">The size of the engine's files.</param>

@@ -12,14 +12,14 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] changes, SavedRows? old, RowSource target)
     : IDisposable
 {
-    /// <summary>A copy is written in batches of this size, to need little memory and let others write.</summary>
-    private const int CopiedBytes = 2 << 20;
+    /// <summary>One piece of work copies this much, so that other work on the engine gets its turn.</summary>
+    private const int CopiedBytes = 1 << 20;
 
     private readonly ByteBuffer _key = new();
     private readonly ByteBuffer _value = new();
     private readonly List<(byte[] Start, byte[] End)> _gaps = [];
 
-    // Whether an earlier checkpoint has put the space into the engine's catalog.
+    // Whether the space is in the engine's catalog.
     private bool _isNamed;
 
     public required RowTotals[] Totals { get; init; }
@@ -38,27 +38,24 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private ulong Space => target.Space;
 
     /// <summary>Writes the changes and a header in one atomic batch. Call it within the lease's work.</summary>
-    /// <param name="header">Makes the header on a worker. If null, nothing has to be durable yet.</param>
-    /// <param name="areNew">Whether no changed key is among the old rows, and none is worth caching.</param>
-    public async Task WriteAsync(Func<byte[]>? header, bool areNew)
+    /// <param name="header">Makes the header on a worker.</param>
+    /// <param name="isDurable">False only as a deliberate bug.</param>
+    public async Task WriteAsync(Func<byte[]> header, bool isDurable)
     {
-        _isNamed = !areNew && old?.Source == target;
-        if (old is not null && old.Source != target)
-            for (int i = 0; i < IRows.Families; i++) await CopyAsync(old, (ColumnFamily)i);
+        _isNamed = old is not null;
+        if (old is not null && old.Source != target) await CopyAsync(old);
 
-        bool isDurable = header is not null && !access.Faults.Has(FaultPoint.RowsNotFlushed)
-            && !(areNew && access.Faults.Has(FaultPoint.InstallationNotFlushed));
         bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
         await WriteBatchAsync(isDurable, batch =>
         {
-            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i, areNew);
+            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i);
             // The node may stop right after this batch, so ask before it too.
             Reclaim();
-            return isHeaderLate || AddHeader(batch, header);
+            if (!isHeaderLate) batch.Put(EngineFormat.HeaderKey(Space), header());
         });
-        if (isHeaderLate) await WriteBatchAsync(isDurable, batch => AddHeader(batch, header));
+        if (isHeaderLate) await WriteBatchAsync(isDurable, batch => batch.Put(EngineFormat.HeaderKey(Space), header()));
 
-        Result = await access.Engine.RunAsync(() => Finish(caches: !areNew), isUrgent: false);
+        Result = await access.Engine.RunAsync(Finish, isUrgent: false);
         Reclaim();
     }
 
@@ -74,46 +71,46 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
     }
 
-    /// <returns>The result of <paramref name="fill"/>.</returns>
-    private async Task<bool> WriteBatchAsync(bool isDurable, Func<IEngineBatch, bool> fill)
+    private async Task WriteBatchAsync(bool isDurable, Action<IEngineBatch> fill)
     {
         using IEngineBatch batch = access.Engine.CreateBatch();
-        // Naming the space's replica lets the rows of an interrupted copy be found and deleted. Later checkpoints leave
-        // it out, because this lowest key would make all the engine's new files overlap.
+        // Later checkpoints leave the space's name out, because this lowest key would make all new files overlap.
         if (!_isNamed)
             batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
-        bool result = await access.Engine.RunAsync(() => fill(batch), isUrgent: false);
+        await access.Engine.RunAsync(() =>
+        {
+            fill(batch);
+            return true;
+        }, isUrgent: false);
         Lease.Require();
         await access.WriteAsync(batch, isDurable);
-        return result;
     }
 
-    private async Task CopyAsync(SavedRows from, ColumnFamily family)
+    private async Task CopyAsync(SavedRows from)
     {
-        using IRowCursor? cursor = from.Cursor(family);
-        bool found = cursor is not null
-            && await access.Engine.RunAsync(() => cursor.SeekAtOrAfter([]), isUrgent: false);
-        while (found)
+        using var filler = new SpaceFiller(access, Lease, Totals.Sum(family => family.Bytes));
+        for (var family = ColumnFamily.Default; (int)family < IRows.Families; family++)
         {
-            found = await WriteBatchAsync(isDurable: false, batch =>
+            using IRowCursor? cursor = from.Cursor(family);
+            bool found = cursor is not null
+                && await access.Engine.RunAsync(() => cursor.SeekAtOrAfter([]), isUrgent: false);
+            while (found) found = await filler.RunAsync(() => CopySome(cursor!, family));
+        }
+        await filler.FinishAsync();
+
+        bool CopySome(IRowCursor cursor, ColumnFamily family)
+        {
+            for (long bytes = 0; bytes < CopiedBytes;)
             {
-                for (long bytes = 0; bytes < CopiedBytes; bytes += _key.Length + _value.Length)
-                {
-                    AddRow(batch, family, cursor!.Key.Span, cursor.Value.Span, cursor.Header);
-                    if (!cursor.MoveNext()) return false;
-                }
-                return true;
-            });
+                filler.Add(family, cursor.Key.Span, cursor.Value.Span, cursor.Header);
+                bytes += EngineFormat.PrefixBytes + cursor.Key.Length + cursor.Value.Length;
+                if (!cursor.MoveNext()) return false;
+            }
+            return true;
         }
     }
 
-    private bool AddHeader(IEngineBatch batch, Func<byte[]>? header)
-    {
-        if (header is not null) batch.Put(EngineFormat.HeaderKey(Space), header());
-        return true;
-    }
-
-    private void AddChanges(IEngineBatch batch, ColumnFamily family, bool areNew)
+    private void AddChanges(IEngineBatch batch, ColumnFamily family)
     {
         if (old is { Clip.IsWhole: false } && old.Source == target && !access.Faults.Has(FaultPoint.CutRowsKept))
             DeleteOutsideClip(batch, family, old);
@@ -121,8 +118,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         if (access.Faults.Has(FaultPoint.EmptyRangeDeleted))
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
-        bool mayHaveDeadlines = !areNew && old is not null
-            && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
+        bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
         OrderedMapCursor? cursor = changes[(int)family]?.Cursor();
         for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
         {
@@ -184,17 +180,17 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     }
 
     /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
-    private SavedRows Finish(bool caches)
+    private SavedRows Finish()
     {
         // Without its clip, the cache would return rows that were just deleted.
-        long owner = caches && old is { Clip.IsWhole: true } ? old.CacheOwner : access.Cache.NewOwner();
+        long owner = old is { Clip.IsWhole: true } ? old.CacheOwner : access.Cache.NewOwner();
         long[] earliest = new long[IRows.Families];
         for (int i = 0; i < earliest.Length; i++)
         {
             earliest[i] = Totals[i].Deadlines == 0
                 ? long.MaxValue
                 : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
-            OrderedMapCursor? cursor = caches ? changes[i]?.Cursor() : null;
+            OrderedMapCursor? cursor = changes[i]?.Cursor();
             for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
             {
                 bool isRemoved = cursor!.Header == ChangedRows.Tombstone;

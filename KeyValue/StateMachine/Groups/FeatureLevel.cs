@@ -27,6 +27,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The notes that count the rows of a split before it is proposed.</summary>
     public const int CountedSplits = 3;
 
+    /// <summary>Snapshots with several chunks in flight and the checksum at the end, and fills from a backup.</summary>
+    public const int Bulk = 3;
+
     /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.

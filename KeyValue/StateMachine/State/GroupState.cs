@@ -131,6 +131,13 @@ public sealed partial class GroupState : IDisposable
     /// <summary>Releases the rows. Snapshots stay valid, and so do this state's properties.</summary>
     public void Dispose() => Rows.Dispose();
 
+    /// <param name="rows">Belong to the state from now on.</param>
+    internal void ReplaceRows(IRows rows)
+    {
+        Rows.Dispose();
+        Rows = rows;
+    }
+
     /// <summary>Like <see cref="Snapshot"/>, with the limits of <see cref="IRows.Lend"/>.</summary>
     internal GroupStateSnapshot Lend() => SnapshotWith(Rows.Lend());
 

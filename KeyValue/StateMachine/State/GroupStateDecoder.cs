@@ -44,6 +44,9 @@ public sealed partial class GroupStateDecoder
 
     internal FaultPoints Faults { get; init; }
 
+    /// <summary>If set, it gets the rows instead of the state.</summary>
+    internal RowTaker? TakeRow { get; init; }
+
     /// <summary>The estimated heap use of what has been decoded so far.</summary>
     internal long MemoryBytes => _state?.State.MemoryBytes ?? 0;
 
@@ -272,7 +275,9 @@ public sealed partial class GroupStateDecoder
         if (key.SequenceCompareTo(_lastKey.Written) <= 0)
             throw Malformed("its keys are not in order");
         if (!_state.State.Descriptor.Contains(key)) throw Malformed("it holds a key outside of its range");
-        _state.Add((ColumnFamily)_family, key, value, new RowHeader(version, (long)deadline));
+        var header = new RowHeader(version, (long)deadline);
+        if (TakeRow is { } take) take((ColumnFamily)_family, key, value, header);
+        else _state.Add((ColumnFamily)_family, key, value, header);
         _lastKey.Clear();
         _lastKey.Bytes(key);
         _itemsLeft--;
@@ -313,3 +318,5 @@ public sealed partial class GroupStateDecoder
     private static InvalidDataException Malformed(string why) => new(
         $"The snapshot's content is malformed: {why}. Restore this replica from another one.");
 }
+
+internal delegate void RowTaker(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header);

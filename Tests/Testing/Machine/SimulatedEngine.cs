@@ -21,6 +21,9 @@ public sealed class SimulatedEngine : DiskEngine
     /// <summary>How many batches it has written.</summary>
     internal long Batches { get; set; }
 
+    /// <summary>How many files it has ingested.</summary>
+    internal long Files { get; set; }
+
     internal override string? WhyUnusable(IDisk disk) => null;
 
     internal override async Task<IRowEngine> OpenAsync(IDisk disk, long writeBufferBytes) =>

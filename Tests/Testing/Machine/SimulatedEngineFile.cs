@@ -4,12 +4,19 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Testing;
 
-/// <summary>The file of a <see cref="SimulatedEngine"/>: batches, each with its length and checksum.</summary>
+/// <summary>The file of a <see cref="SimulatedEngine"/>: records, each with its length and checksum.</summary>
+/// <remarks>
+/// Ingesting flushes this one file, but must not make earlier batches durable. So opening drops the batches after the
+/// last durable one if a file was ingested since.
+/// </remarks>
 internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
 {
     private readonly HashSet<string> _deletedInVain = [];
     private IDiskFile _file = file;
     private long _length;
+
+    // Whether the next record must come after one that says that the engine was opened here.
+    private bool _isJustOpened;
 
     /// <summary>The result of all batches.</summary>
     public OrderedMap Data { get; } = new();
@@ -30,12 +37,12 @@ internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
         return opened;
     }
 
-    public async Task AppendAsync(SimulatedBatch batch, bool isDurable)
+    public async Task AppendAsync(SimulatedBatch batch, EngineRecord kind)
     {
-        byte[] record = Seal(batch);
+        byte[] record = [.. _isJustOpened ? Seal([], EngineRecord.Opening) : [], .. Seal(batch.Bytes, kind)];
         await _file.WriteAsync(_length, record);
-        if (isDurable) await _file.FlushAsync();
-        _length += record.Length;
+        if (kind != EngineRecord.Batch) await _file.FlushAsync();
+        (_length, _isJustOpened) = (_length + record.Length, false);
         SimulatedBatch.Apply(batch.Bytes, Data, range => Invariant.Require(_deletedInVain.Add(range),
             "an empty range is deleted again and again, which slows every cursor"));
     }
@@ -47,7 +54,7 @@ internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
         using var all = new SimulatedBatch();
         OrderedMapCursor cursor = Data.Cursor();
         for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext()) all.Put(cursor.Key, cursor.Value);
-        byte[] record = Seal(all);
+        byte[] record = Seal(all.Bytes, EngineRecord.DurableBatch);
         IDiskFile compacted = await disk.OpenAsync(DiskEngine.TemporaryFolder, create: true);
         try
         {
@@ -62,25 +69,47 @@ internal sealed class SimulatedEngineFile(IDisk disk, IDiskFile file)
         (_file, _length) = (await disk.OpenAsync(DiskEngine.Folder, create: false), record.Length);
     }
 
-    private static byte[] Seal(SimulatedBatch batch)
+    private static byte[] Seal(ReadOnlySpan<byte> batch, EngineRecord kind)
     {
+        byte[] content = [(byte)kind, .. batch];
         var record = new ByteBuffer();
-        record.UInt32((uint)batch.Bytes.Length + 1);
-        record.UInt32(Crc32C.Compute(batch.Bytes));
-        record.Bytes(batch.Bytes);
+        record.UInt32((uint)content.Length);
+        record.UInt32(Crc32C.Compute(content));
+        record.Bytes(content);
         return record.ToArray();
     }
 
     private void Replay(ReadOnlySpan<byte> content)
     {
+        List<(EngineRecord Kind, byte[] Batch)> waiting = [];
         var reader = new ByteReader(content);
         while (reader.TryUInt32(out uint length) && length > 0 && reader.TryUInt32(out uint checksum)
-            && reader.TryBytes(length - 1, out ReadOnlySpan<byte> batch) && Crc32C.Compute(batch) == checksum)
+            && reader.TryBytes(length, out ReadOnlySpan<byte> record) && Crc32C.Compute(record) == checksum)
         {
-            SimulatedBatch.Apply(batch, Data);
+            var kind = (EngineRecord)record[0];
+            waiting.Add((kind, record[1..].ToArray()));
+            if (kind is EngineRecord.DurableBatch or EngineRecord.Opening) Apply(mayLose: kind == EngineRecord.Opening);
             _length = content.Length - reader.Rest.Length;
         }
+        _isJustOpened = waiting.Count > 0;
+        Apply(mayLose: true);
+
+        void Apply(bool mayLose)
+        {
+            bool loses = mayLose && waiting.Exists(record => record.Kind == EngineRecord.File);
+            foreach ((EngineRecord kind, byte[] batch) in waiting)
+                if (!loses || kind == EngineRecord.File) SimulatedBatch.Apply(batch, Data);
+            waiting.Clear();
+        }
     }
+}
+
+internal enum EngineRecord : byte
+{
+    Batch,
+    DurableBatch,
+    File,
+    Opening,
 }
 
 /// <summary>A batch of a <see cref="SimulatedEngine"/>.</summary>

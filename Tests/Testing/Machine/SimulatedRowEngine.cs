@@ -41,6 +41,9 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>Stops all writes, as a merge of files does when it meets damage.</summary>
     public void FailWrites() => _failure = EngineDamage.Found("a simulated block has the wrong checksum");
 
+    /// <summary>So small that the states of tests use both batches and files, and several of those.</summary>
+    public (long Least, long Most) FileBytes => (600, 2000);
+
     public IEngineReader Snapshot()
     {
         RequireOpen();
@@ -50,7 +53,18 @@ internal sealed class SimulatedRowEngine : IRowEngine
 
     public IEngineBatch CreateBatch() => new SimulatedBatch();
 
-    public async Task WriteAsync(IEngineBatch batch, bool isDurable)
+    public Task WriteAsync(IEngineBatch batch, bool isDurable) =>
+        AppendAsync((SimulatedBatch)batch, isDurable ? EngineRecord.DurableBatch : EngineRecord.Batch);
+
+    public IEngineFile CreateFile() => new SortedFile();
+
+    public async Task IngestAsync(IEngineFile file)
+    {
+        await AppendAsync(((SortedFile)file).Finished, EngineRecord.File);
+        _kind.Files++;
+    }
+
+    private async Task AppendAsync(SimulatedBatch batch, EngineRecord kind)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         (Task before, _lastWrite) = (_lastWrite, ended.Task);
@@ -61,8 +75,8 @@ internal sealed class SimulatedRowEngine : IRowEngine
             if (_failure is not null) throw _failure;
             await _file.CompactAsync();
             RequireOpen();
-            await _file.AppendAsync((SimulatedBatch)batch, isDurable);
-            _kind.Batches++;
+            await _file.AppendAsync(batch, kind);
+            if (kind != EngineRecord.File) _kind.Batches++;
         }
         catch (DiskException failure) when (failure.Failure != DiskFailure.Full)
         {
@@ -108,6 +122,37 @@ internal sealed class SimulatedRowEngine : IRowEngine
         RequireOpen();
         if (DamagedKey is not null && key.EndsWith(DamagedKey))
             throw EngineDamage.Found("a simulated block has the wrong checksum");
+    }
+
+    private sealed class SortedFile : IEngineFile
+    {
+        private readonly SimulatedBatch _rows = new();
+        private byte[] _lastKey = [];
+        private bool _isFinished;
+        private bool _isDisposed;
+
+        public SimulatedBatch Finished =>
+            _isFinished && !_isDisposed ? _rows : throw new InvalidOperationException("The file is unfinished or disposed.");
+
+        public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        {
+            Invariant.Require(!_isFinished && !_isDisposed && key.SequenceCompareTo(_lastKey) > 0,
+                "a file takes keys in ascending order, and only while it is open");
+            _lastKey = key.ToArray();
+            _rows.Put(key, value);
+        }
+
+        public void Finish()
+        {
+            Invariant.Require(_lastKey.Length > 0, "cannot finish a file without keys");
+            _isFinished = true;
+        }
+
+        public void Dispose()
+        {
+            _isDisposed = true;
+            _rows.Dispose();
+        }
     }
 
     private sealed class Reader(SimulatedRowEngine engine, OrderedMapSnapshot? snapshot) : IEngineReader

@@ -39,14 +39,10 @@ internal sealed class SnapshotReceiver(Replica replica)
             Offer(from, chunk.Term, chunk.Snapshot, core.Configuration);
             return;
         }
-        if (!TryFindReceiving(from, chunk, out SnapshotReceiving? receiving) || receiving.IsWorking) return;
-        if (chunk.OffsetBytes != receiving.NextOffsetBytes)
-        {
-            Acknowledge(from, chunk, receiving.NextOffsetBytes);
+        if (!TryFindReceiving(from, chunk, out SnapshotReceiving? receiving) || TryKeep(receiving, chunk) || receiving.IsWorking)
             return;
-        }
-        (receiving.IsWorking, receiving.WorkBeganAt) = (true, replica.Now);
-        _ = TakePartAsync(receiving, chunk);
+        if (chunk.OffsetBytes == receiving.NextOffsetBytes) Take(receiving, chunk);
+        else Acknowledge(from, chunk, receiving.NextOffsetBytes);
     }
 
     /// <summary>
@@ -126,6 +122,22 @@ internal sealed class SnapshotReceiver(Replica replica)
             : new(from, chunk, replica.Host.States.BeginInstallation(replica.Storage, chunk, replica.State.Limits));
     }
 
+    /// <summary>Keeps a chunk that has come before its turn. Returns false for any other, or if too many wait.</summary>
+    private static bool TryKeep(SnapshotReceiving receiving, SnapshotChunk chunk)
+    {
+        if (chunk.OffsetBytes <= receiving.NextOffsetBytes || receiving.Early.Count == SnapshotSending.MostChunks
+            || receiving.Early.Exists(kept => kept.OffsetBytes == chunk.OffsetBytes))
+            return false;
+        receiving.Early.Add(chunk);
+        return true;
+    }
+
+    private void Take(SnapshotReceiving receiving, SnapshotChunk chunk)
+    {
+        (receiving.IsWorking, receiving.WorkBeganAt) = (true, replica.Now);
+        _ = TakePartAsync(receiving, chunk);
+    }
+
     private async Task TakePartAsync(SnapshotReceiving receiving, SnapshotChunk chunk)
     {
         try
@@ -135,7 +147,7 @@ internal sealed class SnapshotReceiver(Replica replica)
             {
                 receiving.State = receiving.Installation.Complete();
                 receiving.Configuration = receiving.State.Descriptor.ToConfiguration();
-                await receiving.Installation.FinishAsync();
+                await receiving.Installation.FinishAsync(chunk.FileChecksum);
             }
             replica.Post(new ContinuationInput(_ => OnPartTaken(receiving, chunk), evenIfStopped: true));
         }
@@ -168,7 +180,13 @@ internal sealed class SnapshotReceiver(Replica replica)
         receiving.NextOffsetBytes += chunk.Data.Length;
         replica.Host.Counters.Add(StoreCount.SnapshotReceivedBytes, chunk.Data.Length);
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
-        if (receiving.State is null) return;
+        if (receiving.State is null)
+        {
+            SnapshotChunk? next = receiving.Early.Find(kept => kept.OffsetBytes == receiving.NextOffsetBytes);
+            receiving.Early.RemoveAll(kept => kept.OffsetBytes <= receiving.NextOffsetBytes);
+            if (next is not null) Take(receiving, next);
+            return;
+        }
         // Drop the snapshot if it would replace a log that split-off replicas need. The leader will retry.
         if (replica.Snapshots.SplitOff.NeedThisLog()) End(receiving);
         else Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);

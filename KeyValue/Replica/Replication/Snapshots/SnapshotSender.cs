@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Sends snapshots to followers that need entries which are no longer in the log. Each follower has one chunk in flight
-/// at a time. Used only within the replica's turn.
+/// Sends snapshots to followers that need entries which are no longer in the log. Several chunks are in flight,
+/// unless a node of version 0.3.0 may be among the followers. Used only within the replica's turn.
 /// </summary>
 internal sealed class SnapshotSender(Replica replica)
 {
@@ -13,6 +13,9 @@ internal sealed class SnapshotSender(Replica replica)
 
     /// <summary>Or after this many while a disk is merely slow, as when its engine is behind with merges.</summary>
     private const int SlowDiskIntervals = 300;
+
+    /// <summary>The chunks in flight to one follower. Two transfers stay within what a link queues for one node.</summary>
+    private const int WindowBytes = 3 << 19;
 
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
@@ -35,16 +38,18 @@ internal sealed class SnapshotSender(Replica replica)
         // A new group that has committed nothing has no snapshot to give, and may need this follower for its majority.
         // So the follower must not skip the split.
         bool onlyCheckpoint = replica.Snapshots.SplitOff.NeedAppliedEntries();
-        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State, onlyCheckpoint) is not { } content)
+        bool mayBeOld = replica.Host.Level < FeatureLevel.Bulk;
+        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State, onlyCheckpoint, mayBeOld) is not { } content)
         {
             Await(follower);
             return;
         }
         ReplicaLog.SendingSnapshot(
             replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
-        var sending = new SnapshotSending(follower, replica.Core.Term, content) { ProgressAt = replica.Now };
+        int chunks = mayBeOld ? 1 : Math.Min(WindowBytes / replica.Options.SnapshotChunkBytes, SnapshotSending.MostChunks);
+        var sending = new SnapshotSending(follower, replica.Core.Term, content, chunks) { ProgressAt = replica.Now };
         _sending[follower] = sending;
-        ReadNextPart(sending);
+        Continue(sending);
     }
 
     /// <summary>Starts sending to the waiting followers, now that the snapshot exists.</summary>
@@ -71,19 +76,18 @@ internal sealed class SnapshotSender(Replica replica)
             Fail(sending, "the follower cannot take it");
             return;
         }
-        if (reply.NextOffsetBytes == sending.Outstanding?.OffsetBytes) sending.BusyAt = replica.Now;
+        if (reply.NextOffsetBytes == sending.OffsetBytes) sending.BusyAt = replica.Now;
         // Ignore a duplicate or late acknowledgement, which asks for bytes that were already sent. A receiver that
         // restarted asks for offset 0. A receiver that kept bytes from an earlier attempt may skip ahead, which is safe
         // because it verifies the checksum of the whole file.
-        bool advances = sending.Outstanding is { } part && reply.NextOffsetBytes > part.OffsetBytes
+        bool advances = sending.Outstanding.Count > 0 && reply.NextOffsetBytes > sending.OffsetBytes
             && reply.NextOffsetBytes <= sending.Content.LengthBytes;
-        bool restarts = reply.NextOffsetBytes == 0 && sending.OffsetBytes > 0 && !sending.IsReading;
+        bool restarts = reply.NextOffsetBytes == 0 && sending.OffsetBytes > 0;
         if (!advances && !restarts) return;
-        sending.ProgressAt = replica.Now;
-        sending.OffsetBytes = reply.NextOffsetBytes;
+        sending.MoveTo(reply.NextOffsetBytes, replica.Now);
         if (sending.OffsetBytes < sending.Content.LengthBytes)
         {
-            ReadNextPart(sending);
+            Continue(sending);
             return;
         }
         // The follower's next answers show whether it installed the snapshot.
@@ -103,10 +107,12 @@ internal sealed class SnapshotSender(Replica replica)
             if (sending.Content.LengthBytes == 0) sending.ProgressAt = now;
             bool waitsForDisk = sending.IsReading || now - sending.BusyAt <= TimeoutIntervals * retryInterval;
             if (now - sending.ProgressAt > (waitsForDisk ? SlowDiskIntervals : TimeoutIntervals) * retryInterval)
+            {
                 Fail(sending, waitsForDisk ? "a disk is too slow" : "the follower does not answer");
-            else if (sending.Outstanding is not null
-                && (sending.SentAt is not { } sentAt || now - sentAt >= retryInterval))
-                SendPart(sending);
+                continue;
+            }
+            if (sending.Sent > 0 && now - sending.SentAt >= retryInterval) sending.TimeOut();
+            Continue(sending);
         }
     }
 
@@ -130,11 +136,25 @@ internal sealed class SnapshotSender(Replica replica)
         else replica.Core.ReportSnapshotEnded(follower, replica.Now);
     }
 
-    private void ReadNextPart(SnapshotSending sending)
+    /// <summary>Sends and reads what the window allows. If the node has reached its rate limit, a later tick does.</summary>
+    private void Continue(SnapshotSending sending)
     {
-        sending.Outstanding = null;
+        for (; sending.Sent < Math.Min(sending.Window, sending.Outstanding.Count); sending.Sent++)
+        {
+            SnapshotChunk chunk = sending.Outstanding[sending.Sent];
+            if (!replica.Host.SnapshotPace.TryTake(chunk.Data.Length, replica.Now))
+            {
+                if (sending.Sent == 0) sending.ProgressAt = replica.Now;
+                break;
+            }
+            if (sending.Sent == 0) sending.SentAt = replica.Now;
+            replica.Host.Counters.Add(StoreCount.SnapshotSentBytes, chunk.Data.Length);
+            replica.Send(sending.To, chunk);
+        }
+        bool isAllRead = sending.UnreadBytes > 0 && sending.UnreadBytes == sending.Content.LengthBytes;
+        if (sending.IsReading || isAllRead || sending.Outstanding.Count >= sending.Window) return;
         sending.IsReading = true;
-        _ = ReadPartAsync(sending, sending.OffsetBytes);
+        _ = ReadPartAsync(sending, sending.UnreadBytes);
     }
 
     private async Task ReadPartAsync(SnapshotSending sending, long offset)
@@ -142,7 +162,8 @@ internal sealed class SnapshotSender(Replica replica)
         try
         {
             ReadOnlyMemory<byte> data = await sending.Content.ReadAsync(offset, replica.Options.SnapshotChunkBytes);
-            replica.Post(new ContinuationInput(_ => OnPartRead(sending, data), evenIfStopped: true));
+            if (data.IsEmpty) throw new InvalidDataException($"the snapshot {sending.Content.Last} ends too early");
+            replica.Post(new ContinuationInput(_ => OnPartRead(sending, offset, data), evenIfStopped: true));
         }
 #pragma warning disable CA1031 // Any failure must end this transfer, so that another attempt can follow.
         catch (Exception e)
@@ -153,7 +174,7 @@ internal sealed class SnapshotSender(Replica replica)
         }
     }
 
-    private void OnPartRead(SnapshotSending sending, ReadOnlyMemory<byte> data)
+    private void OnPartRead(SnapshotSending sending, long offset, ReadOnlyMemory<byte> data)
     {
         sending.IsReading = false;
         sending.ProgressAt = replica.Now;
@@ -162,23 +183,13 @@ internal sealed class SnapshotSender(Replica replica)
             End(sending);
             return;
         }
-        sending.Outstanding = new SnapshotChunk(sending.Term, sending.Content.Last, sending.OffsetBytes,
-            sending.Content.LengthBytes, sending.Content.Checksum, data);
-        sending.SentAt = null;
-        SendPart(sending);
-    }
-
-    /// <summary>Sends the outstanding chunk. If the node has reached its rate limit, a later tick sends it.</summary>
-    private void SendPart(SnapshotSending sending)
-    {
-        if (!replica.Host.SnapshotPace.TryTake(sending.Outstanding!.Data.Length, replica.Now))
+        // The follower may have asked for another offset meanwhile.
+        if (offset == sending.UnreadBytes)
         {
-            sending.ProgressAt = replica.Now;
-            return;
+            sending.Outstanding.Add(new SnapshotChunk(
+                sending.Term, sending.Content.Last, offset, sending.Content.LengthBytes, sending.Content.Checksum, data));
         }
-        sending.SentAt = replica.Now;
-        replica.Host.Counters.Add(StoreCount.SnapshotSentBytes, sending.Outstanding.Data.Length);
-        replica.Send(sending.To, sending.Outstanding);
+        Continue(sending);
     }
 
     private void OnReadFailed(SnapshotSending sending, string reason)
