@@ -23,6 +23,10 @@ internal sealed class BackupFile : IBackup
 
     IBackup? IBackup.Earlier => Earlier;
 
+    /// <summary>The id in a <see cref="Name"/>.</summary>
+    /// <exception cref="FormatException">That is no such name.</exception>
+    public static Guid IdIn(string name) => Guid.ParseExact(name.Split(' ')[0].Split('=')[^1], "N");
+
     /// <exception cref="BackupException">The file does not begin like a backup, or the key does not fit.</exception>
     public static async Task<BackupFile> OpenAsync(IBackupBytes stored, BackupKey? key, CancellationToken token)
     {

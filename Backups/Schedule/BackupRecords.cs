@@ -61,6 +61,10 @@ internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, i
 /// <param name="HasEnded">Whether the store may serve.</param>
 internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded);
 
+/// <summary>Lets an interrupted restore resume.</summary>
+/// <param name="Until">The groups have stored all rows of the backup below this key.</param>
+internal sealed record RestoredKeys(byte[] Until);
+
 /// <summary>
 /// The rows that hold these records: a version byte, 1, and then JSON. They belong to one store, so backups and
 /// exports leave them out.
@@ -69,6 +73,7 @@ internal static class BackupRecords
 {
     public static readonly RecordRow<ScheduleRecord> Schedule = new("schedule", RecordJson.Default.ScheduleRecord);
     public static readonly RecordRow<RestoreRecord> Restore = new("restore", RecordJson.Default.RestoreRecord);
+    public static readonly RecordRow<RestoredKeys> Restored = new("restored", RecordJson.Default.RestoredKeys);
     public static readonly RecordRow<BackupWish> Wish = new("wish", RecordJson.Default.BackupWish);
 }
 
@@ -125,5 +130,6 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 [JsonSerializable(typeof(ScheduleRecord))]
 [JsonSerializable(typeof(BackupWish))]
 [JsonSerializable(typeof(RestoreRecord))]
+[JsonSerializable(typeof(RestoredKeys))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class RecordJson : JsonSerializerContext;

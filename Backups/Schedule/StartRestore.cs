@@ -9,6 +9,9 @@ namespace Orleans.Raft.Backups;
 /// <param name="client">Must reach the store although the silo does not serve yet.</param>
 internal sealed class StartRestore(KvClient client, TimeProvider time)
 {
+    /// <summary>Whether the replicas read the backup themselves. That pays for rows on disk.</summary>
+    public bool UsesFills { get; init; }
+
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
     /// </summary>
@@ -56,7 +59,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         long rows = 0;
         if (backup is not null)
         {
-            var restore = new ClusterRestore(client, backup);
+            var restore = new ClusterRestore(client, backup) { Filler = UsesFills ? await MakeFillerAsync(token) : null };
             if (record.Backup is null)
             {
                 // The choice is recorded only after the check, so that a wrong key or time can still be corrected.
@@ -70,6 +73,12 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             ? (backup, rows)
             : null;
     }
+
+    private async Task<GroupFiller> MakeFillerAsync(CancellationToken token) =>
+        new(client, until => BackupRecords.Restored.WriteAsync(client, new RestoredKeys(until), token))
+        {
+            StoredUntil = (await BackupRecords.Restored.ReadAsync(client, token)).Record?.Until ?? [],
+        };
 
     private async Task<bool> HasBeenWrittenAsync(CancellationToken token)
     {

@@ -117,6 +117,9 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
+    /// <summary>Reads the rows to restore from the backup with a given name; null if the host has no backups.</summary>
+    internal Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup { get; set; }
+
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>
     internal bool FindsNodes { get; set; }
 

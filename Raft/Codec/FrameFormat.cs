@@ -77,4 +77,5 @@ internal enum MessageType : byte
     FallSilent = 17,
     FallenSilent = 18,
     ReplicaDigest = 19,
+    SnapshotIndex = 20,
 }

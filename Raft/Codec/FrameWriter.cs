@@ -153,6 +153,10 @@ public sealed class FrameWriter
                 break;
             case SnapshotChunk m: WriteChunk(m); break;
             case ReplicaDigest m: WriteDigest(m); break;
+            case SnapshotIndex m:
+                WriteVarint(m.Index.Value);
+                WriteBool(m.IsReply);
+                break;
             case ReplicaRemoved m: WriteVarint(m.ConfigurationVersion); break;
             case SnapshotChunkReply m:
                 WriteEntryId(m.Snapshot);
@@ -189,6 +193,7 @@ public sealed class FrameWriter
         SnapshotChunkReply => MessageType.SnapshotChunkReply,
         ReplicaRemoved => MessageType.ReplicaRemoved,
         ReplicaDigest => MessageType.ReplicaDigest,
+        SnapshotIndex => MessageType.SnapshotIndex,
         FallSilent => MessageType.FallSilent,
         FallenSilent => MessageType.FallenSilent,
         _ => throw new ArgumentException($"{message.GetType().Name} has no encoding.", nameof(message)),

@@ -11,7 +11,7 @@ internal static class MessageReader
         var type = (MessageType)reader.ReadByte();
         byte version = reader.ReadByte();
         if (!reader.IsSound) return FrameStatus.Malformed;
-        if (type is < MessageType.PreVote or > MessageType.ReplicaDigest) return FrameStatus.UnknownType;
+        if (type is < MessageType.PreVote or > MessageType.SnapshotIndex) return FrameStatus.UnknownType;
         if (!IsKnown(type, version)) return FrameStatus.UnknownVersion;
         ulong group = reader.ReadVarint();
         var from = new ReplicaId(reader.ReadVarint());
@@ -55,6 +55,7 @@ internal static class MessageReader
             MessageType.ReplicaRemoved => new ReplicaRemoved(term, reader.ReadVarint()),
             MessageType.ReplicaDigest => new ReplicaDigest(term, reader.ReadIndex(), reader.ReadVarint(),
                 reader.ReadBool(), new ReplicaId(reader.ReadVarint()), reader.ReadBool()),
+            MessageType.SnapshotIndex => new SnapshotIndex(term, reader.ReadIndex(), reader.ReadBool()),
             MessageType.FallSilent => new FallSilent(term, reader.ReadEntryId(), reader.ReadVarint()),
             MessageType.FallenSilent => new FallenSilent(term, reader.ReadVarint()),
             _ => null,

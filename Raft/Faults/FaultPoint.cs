@@ -707,4 +707,15 @@ internal enum FaultPoint
     /// interrupted copy.
     /// </summary>
     IngestedBeforeNamed,
+
+    /// <summary>
+    /// A replica does not compare the rows that it has read from a backup with their checksum in the log. Breaks: all
+    /// replicas are equal after a restore.
+    /// </summary>
+    FillUnchecked,
+
+    /// <summary>
+    /// A fill counts as stored once its leader has applied it. Breaks: a restore that has ended no longer needs its backup.
+    /// </summary>
+    FillEndsBeforeSnapshots,
 }

@@ -15,7 +15,11 @@ internal static class BackupServices
         services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
-        services.Configure<OrleansRaftOptions>(store => store.WhyHeldBack = SiloRestore.Reason);
+        services.AddOptions<OrleansRaftOptions>().Configure<IServiceProvider>((store, provider) =>
+        {
+            store.WhyHeldBack = SiloRestore.Reason;
+            store.ReadBackup = name => FillSource.ReadAsync(provider.GetRequiredService<BackupSettings>().OpenSource, name);
+        });
     }
 
     public static HealthCheckRegistration Check() => new("orleans-raft-backup",

@@ -140,7 +140,10 @@ internal sealed partial class SiloRestore(
     /// <returns>Whether the store may serve.</returns>
     private async Task<bool> TryFollowAsync(KvClient client, string place, CancellationToken token)
     {
-        var restore = new StartRestore(client, TimeProvider.System);
+        var restore = new StartRestore(client, TimeProvider.System)
+        {
+            UsesFills = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null,
+        };
         try
         {
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);
@@ -166,7 +169,7 @@ internal sealed partial class SiloRestore(
     private async Task<bool> TryRestoreAsync(StartRestore restore, string place, CancellationToken token)
     {
         Notice("this silo checks the backup that it will restore");
-        using var source = new BackupSource(place, settings.ReadKey());
+        using BackupSource source = settings.OpenSource();
         if (await restore.RunAsync(source, settings.RestoreAt,
             (backup, done, all) => Notice($"this silo has restored {done} of {all} rows of {backup.Path}"), token)
             is not var (restored, rows)) return false;

@@ -22,6 +22,7 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
+        "Orleans.Raft.Backups", // Its restore lets replicas read the backup. It cannot name one either.
         "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
     ];
 

@@ -35,6 +35,7 @@ public sealed class Simulation
     private readonly TransactionClients _transactions;
     private readonly BackupClient _backups;
     private readonly RangeClients _ranges;
+    private readonly FillClient _fills;
     private readonly StateWorld? _world;
     private readonly StateClients? _states;
     private readonly StreamWorld? _streams;
@@ -48,6 +49,7 @@ public sealed class Simulation
         _random = new Random(unchecked((int)(options.Seed ^ 0x51a7)));
         var engines = new EngineMix(options);
         FaultPoints faults = options.Bug is { } bug ? new FaultPoints(bug) : default;
+        var listed = new ListedBackups();
         _cluster = new StoreCluster(new StoreClusterOptions
         {
             Seed = options.Seed,
@@ -69,6 +71,7 @@ public sealed class Simulation
             },
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(1.5) },
             Controller = DrawController(),
+            PerNode = listed.GiveTo,
         });
         _cluster.EngineLatency = () => engines.WaitAsync(_cluster.Time);
         _trace = new SimulationTrace(_cluster.Time, listener);
@@ -100,6 +103,7 @@ public sealed class Simulation
         _transactions = new TransactionClients(_cluster, _workload);
         _backups = new BackupClient(_cluster, NoteViolation, rows => _states?.CheckImage(rows));
         _ranges = new RangeClients(_cluster, _workload, NoteViolation);
+        _fills = new FillClient(_cluster, listed, NoteViolation);
         _faults = new FaultInjector(_cluster, _schedule, _trace, _invariants, _workload, _processes, NoteViolation,
             TimeSpan.FromMilliseconds(_random.Next(4)));
     }
@@ -155,6 +159,9 @@ public sealed class Simulation
             running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         // So do range deletes, which also make the watcher of all keys start again.
         if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
+        // And fills.
+        if (_options.Seed % 4 == 1 && !_options.HasApplication)
+            running.Add(_cluster.Begin(() => _fills.RunAsync(end, new Random(_random.Next()))));
         running.AddRange([.. _states?.Start(end) ?? [], .. _streams?.Start(end) ?? []]);
         while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
         _faults.HealAll();
@@ -237,7 +244,7 @@ public sealed class Simulation
             _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
         if (_states is not null) lastReads = lastReads.Append(_states.CheckEndAsync);
         if (_streams is not null) lastReads = lastReads.Prepend(_streams.CheckEndAsync);
-        foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync))
+        foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync).Append(_fills.CheckEndAsync))
         {
             if (_violations.Count > 0) return;
             Running<bool> reading = _cluster.Begin(read);
@@ -326,6 +333,7 @@ public sealed class Simulation
             ["backups-of-changes"] = _backups.Extensions,
             ["comparisons"] = _backups.Comparisons,
             ["range deletes"] = _ranges.Deletes,
+            ["restores"] = _fills.Restores,
             ["counts"] = _ranges.Counts,
         },
         FramesDelivered = _cluster.Network.Delivered,

@@ -9,6 +9,7 @@ namespace Orleans.Raft.KeyValue;
 public sealed class ClusterRestore(KvClient client, IBackup backup)
 {
     private RestoreSplits _splits = new(client);
+    private FillPlan? _plan;
     private long? _rows;
 
     /// <summary>The key of a row that exists only while a restore is unfinished. It holds the backup's name.</summary>
@@ -21,6 +22,9 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     /// Whether the restore found rows that other clients wrote after it began. Such rows are not overwritten.
     /// </summary>
     public bool MetNewerRows { get; private set; }
+
+    /// <summary>If set, <see cref="FillAsync"/> lets the replicas read the backup, once all nodes can.</summary>
+    internal GroupFiller? Filler { get; init; }
 
     private string MarkerPrefix => $"{backup.Name} floor=";
 
@@ -58,7 +62,17 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     {
         long total = _rows ?? await CheckBackupAsync(cancellationToken);
         await RaiseVersionsAsync(baseVersion, cancellationToken);
-        await LoadAsync(baseVersion, OperationKind.LoadUnlessEnded, progress, cancellationToken);
+        if (Filler is not null && client.Ranges!.Level >= FeatureLevel.Bulk)
+        {
+            HasBegun = true;
+            while (!await Filler.TryRunAsync(
+                _plan!, backup.Name, baseVersion, done => progress?.Invoke(done, total), cancellationToken))
+                await CheckBackupAsync(cancellationToken);
+        }
+        else
+        {
+            await LoadAsync(baseVersion, OperationKind.LoadUnlessEnded, progress, cancellationToken);
+        }
         await RaiseVersionsAsync(baseVersion + Operation.RestoreVersions, cancellationToken);
         return total;
     }
@@ -73,7 +87,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         await using ClusterImage? present = (await InspectAsync(cancellationToken)).HasData
             ? await ClusterImage.TakeAsync(client, cancellationToken)
             : null;
-        IAsyncEnumerable<ArraySegment<BackupRow>> pages = ReadDataAsync(cancellationToken).Select(page =>
+        IAsyncEnumerable<ArraySegment<BackupRow>> pages = ReadDataAsync(backup, cancellationToken).Select(page =>
         {
             if (page.Count > 0) progress?.Invoke(done += page.Count, total);
             return page;
@@ -99,8 +113,10 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     private long VersionOfNow() =>
         (client.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
+    private bool IsData(BackupRow row) => IsData(backup, row);
+
     /// <summary>A restore copies no other rows from the backup, and changes no others in the new cluster.</summary>
-    private bool IsData(BackupRow row)
+    private static bool IsData(IBackup backup, BackupRow row)
     {
         ReadOnlySpan<byte> key = row.Key.Span;
         return key[0] != '~' || row.Family != ColumnFamily.Default
@@ -108,12 +124,13 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
     }
 
     /// <summary>
-    /// Reads the backup, leaving out the rows that <c>IsData</c> rejects. Their keys all start with '~' and pages are
+    /// Reads the rows that a restore copies; a page may be empty. The keys of the others all start with '~' and pages are
     /// sorted, so a page whose last key sorts before '~' needs no filtering.
     /// </summary>
-    private IAsyncEnumerable<ArraySegment<BackupRow>> ReadDataAsync(CancellationToken token) =>
-        backup.ReadPagesAsync(token).Select(page =>
-            page[^1].Key.Span[0] < '~' ? page : new ArraySegment<BackupRow>([.. page.Where(IsData)]));
+    internal static IAsyncEnumerable<ArraySegment<BackupRow>> ReadDataAsync(IBackup backup, CancellationToken token) =>
+        backup.ReadPagesAsync(token).Select(page => page[^1].Key.Span[0] < '~'
+            ? page
+            : new ArraySegment<BackupRow>([.. page.Where(row => IsData(backup, row))]));
 
     private async Task<long> CheckBackupAsync(CancellationToken token)
     {
@@ -122,12 +139,14 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
         _splits = new RestoreSplits(client);
-        await foreach (ArraySegment<BackupRow> page in ReadDataAsync(token))
+        _plan = Filler is null ? null : new FillPlan(client.Ranges!, Filler.PartBytes);
+        await foreach (ArraySegment<BackupRow> page in ReadDataAsync(backup, token))
         {
             foreach (ref readonly BackupRow row in page.AsSpan())
             {
                 limits.Check(row.Key, row.Value);
                 _splits.Add(row);
+                _plan?.Add(row);
             }
             rows += page.Count;
         }

@@ -16,14 +16,18 @@ internal static class MaintenanceCalls
     /// The step failed or was not answered in time. The message is a sentence fragment for the caller to embed in its
     /// own.
     /// </exception>
-    public static async Task<GroupReply> AskAsync(
-        this KvClient client, GroupId group, MaintenanceRequest request, CancellationToken token)
+    public static Task<GroupReply> AskAsync(
+        this KvClient client, GroupId group, MaintenanceRequest request, CancellationToken token) =>
+        client.AskAsync(group, request.Encode(), token);
+
+    /// <inheritdoc cref="AskAsync(KvClient, GroupId, MaintenanceRequest, CancellationToken)"/>
+    public static async Task<GroupReply> AskAsync(this KvClient client, GroupId group, GroupRequest request, CancellationToken token)
     {
         TimeSpan deadline = client.NextDeadline();
         for (int failures = 0; ; failures++)
         {
             token.ThrowIfCancellationRequested();
-            GroupReply reply = await client.Connection.ExecuteAsync(group, request.Encode());
+            GroupReply reply = await client.Connection.ExecuteAsync(group, request);
             if (reply.Status is GroupReplyStatus.Answered or GroupReplyStatus.Malformed || client.Now >= deadline)
                 return RequireSuccess(group, reply);
             if (failures == 0 && reply.IsRedirect) continue;

@@ -4,14 +4,15 @@ namespace Orleans.Raft.KeyValue;
 /// Splits groups before a restore fills them. Splitting an empty group costs nothing, while a full one has to write its
 /// rows to new snapshots.
 /// </summary>
-internal sealed class RestoreSplits(KvClient client)
+/// <param name="keys">Where to split, if no rows are added.</param>
+internal sealed class RestoreSplits(KvClient client, List<byte[]>? keys = null)
 {
     /// <summary>The size that groups have after a split, with the default settings.</summary>
     private static readonly long GroupBytes = new PlacementOptions().SplitBytes / 2;
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly AdministrationClient _controller = new(client.Connection, client.Time, client.Options.Timeout);
-    private readonly List<byte[]> _keys = [];
+    private readonly List<byte[]> _keys = keys ?? [];
     private GroupDescriptor? _group;
     private long _bytes;
 

@@ -47,6 +47,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     IStateStorage IReplicaHost.States => States;
 
+    BackupFeed? IReplicaHost.Backups => _options.Backups;
+
     ulong IReplicaHost.NextRandom() => NextRandom();
 
     StoreLimits IReplicaHost.LimitsOf(GroupId group) => LimitsOf(group);

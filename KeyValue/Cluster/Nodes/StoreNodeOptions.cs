@@ -165,6 +165,9 @@ public sealed record StoreNodeOptions
     /// <summary>A fixed size for the cache of rows on disk, for tests. If null, it follows the memory limit.</summary>
     internal long? RowCacheBytes { get; init; }
 
+    /// <summary>Reads the backup that a restore names; null if the node has none. Nodes must not share one.</summary>
+    internal BackupFeed? Backups { get; init; }
+
     public const int DefaultGroups = 4;
     public const int DefaultLogSegmentBytes = 32 << 20;
     public const int MaxGroups = PlacementOptions.MaxGroups;

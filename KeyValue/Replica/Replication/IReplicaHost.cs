@@ -52,6 +52,9 @@ internal interface IReplicaHost
 
     IStateStorage States { get; }
 
+    /// <summary>Null if the node has no backups to restore from.</summary>
+    BackupFeed? Backups { get; }
+
     /// <summary>
     /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
     /// </summary>

@@ -72,4 +72,7 @@ internal static partial class ReplicaLog
 
     [LoggerMessage(32, LogLevel.Error, "{Node} {Group}: the replicas' data differs at {Index}; see `check`")]
     public static partial void DigestsDiffer(ILogger logger, NodeName node, GroupId group, LogIndex index);
+
+    [LoggerMessage(329, LogLevel.Error, "{Node}: {Problem}; next try in {Wait}")]
+    public static partial void NotFilled(ILogger logger, NodeName node, string problem, TimeSpan wait);
 }

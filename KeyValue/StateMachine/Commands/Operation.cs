@@ -98,6 +98,12 @@ public enum OperationKind : byte
     /// of a <see cref="Transaction"/> or a <see cref="Decide"/>.
     /// </summary>
     Enqueue = 26,
+
+    /// <summary>
+    /// Adds the rows of a backup in a range, except those that exist. The log holds only their checksum: each replica reads
+    /// the backup itself. It has no session, is alone in its batch, and needs <see cref="FeatureLevel.Bulk"/>.
+    /// </summary>
+    Fill = 27,
 }
 
 /// <summary>
@@ -108,7 +114,7 @@ public enum OperationKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Operation
 {
-    internal const OperationKind LastKind = OperationKind.Enqueue;
+    internal const OperationKind LastKind = OperationKind.Fill;
     internal const byte HasExpected = 1;
     internal const byte HasReplacement = 2;
 
@@ -204,7 +210,7 @@ public static partial class Operation
     /// <summary>Whether an operation belongs to no session.</summary>
     internal static bool IsUnsessioned(OperationKind kind) =>
         kind is >= OperationKind.OpenSession and <= OperationKind.Thaw or OperationKind.Expire or OperationKind.Resolve
-            or OperationKind.Note;
+            or OperationKind.Note or OperationKind.Fill;
 
     /// <summary>
     /// Whether this is a kind of operation that nodes send, without a session, to resolve an overdue transaction.
@@ -219,6 +225,7 @@ public static partial class Operation
     /// <summary>The <see cref="FeatureLevel"/> that a group needs for an operation.</summary>
     internal static int LevelOf(OperationKind? kind) => kind switch
     {
+        OperationKind.Fill => FeatureLevel.Bulk,
         OperationKind.DeleteRange or OperationKind.LoadUnlessEnded or OperationKind.Enqueue => FeatureLevel.Ranges,
         >= OperationKind.Transaction => FeatureLevel.Versions,
         _ => 0,

@@ -71,8 +71,8 @@ internal ref partial struct ParsedOperation
 
     private static bool MayExceedBatch(ReadOnlySpan<byte> bytes, StoreLimits limits) => Operation.KindOf(bytes) switch
     {
-        // A merge chunk has its own size limit; the limit for clients' operations does not apply.
-        OperationKind.Absorb => true,
+        // Only leaders propose these, so the limit for clients' operations does not apply.
+        OperationKind.Absorb or OperationKind.Fill => true,
         >= OperationKind.Prepare =>
             bytes.Length - limits.MaxBatchBytes <= limits.MaxKeyBytes + TransactionStep.OverheadBytes,
         _ => false,
@@ -102,6 +102,7 @@ internal ref partial struct ParsedOperation
             OperationKind.Note => ReplicaNote.TryRead(ref reader, out _) ? AnswerStatus.Ok : AnswerStatus.Malformed,
             OperationKind.Load or OperationKind.LoadUnlessEnded or OperationKind.RaiseVersions =>
                 ReadRestoring(ref reader, limits, ref operation),
+            OperationKind.Fill => RowFill.Read(ref reader) is null ? AnswerStatus.Malformed : AnswerStatus.Ok,
             OperationKind.DeleteRange => ReadRange(ref reader, limits, ref operation),
             OperationKind.Enqueue => ReadEnqueue(ref reader, limits, ref operation),
             OperationKind.Expire => ReadExpire(ref reader, ref operation),

@@ -7,7 +7,11 @@ namespace Orleans.Raft.KeyValue;
 /// The merge step that the entry performed, if it changed anything. <see cref="GroupState.Merges"/> has the details.
 /// </param>
 internal readonly record struct EntryEffects(
-    int Commands, GroupStateSnapshot? SplitOff = null, OperationKind? MergeStep = null, ReplicaNote? Note = null);
+    int Commands, GroupStateSnapshot? SplitOff = null, OperationKind? MergeStep = null, ReplicaNote? Note = null)
+{
+    /// <summary>The fill that the entry performed, if it took effect.</summary>
+    public RowFill? Fill { get; init; }
+}
 
 /// <summary>A row that an entry changed.</summary>
 /// <param name="Key">The row's key. The bytes of the key and the value are never modified.</param>

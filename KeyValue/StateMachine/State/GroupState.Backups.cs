@@ -45,10 +45,7 @@ public sealed partial class GroupState
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Too few calls to be optimised otherwise.
     private AnswerStatus Load(in ParsedOperation load)
     {
-        // A silo that stalled during a restore must not bring back rows that were deleted after another finished it.
-        if (load.Kind == OperationKind.LoadUnlessEnded && LastVersion >= load.Number + Operation.RestoreVersions
-            && !Faults.Has(FaultPoint.LoadAfterRestore))
-            return AnswerStatus.Mismatch;
+        if (load.Kind == OperationKind.LoadUnlessEnded && HasRestoreEnded(load.Number)) return AnswerStatus.Mismatch;
         var rows = new ByteReader(load.Writes);
         // Find the lowest and highest key. The parser has set load.Key to the key of the first row.
         ReadOnlySpan<byte> lowest = load.Key, highest = load.Key;
@@ -76,8 +73,7 @@ public sealed partial class GroupState
                 status = AnswerStatus.Mismatch;
                 continue;
             }
-            long left = row.TimeToLiveMilliseconds;
-            var header = new RowHeader((ulong)row.Version, left == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, left));
+            RowHeader header = RestoredHeader(row.Version, row.TimeToLiveMilliseconds, GroupTimeMilliseconds);
             if (row.Version == 0) Delete(row.Family, row.Key, taken);
             else Put(row.Family, row.Key, row.Value, header);
         }

@@ -129,7 +129,11 @@ public sealed partial class GroupState : IDisposable
     public GroupStateSnapshot Snapshot() => SnapshotWith(Rows.View());
 
     /// <summary>Releases the rows. Snapshots stay valid, and so do this state's properties.</summary>
-    public void Dispose() => Rows.Dispose();
+    public void Dispose()
+    {
+        Rows.Dispose();
+        FilledRows?.Dispose();
+    }
 
     /// <param name="rows">Belong to the state from now on.</param>
     internal void ReplaceRows(IRows rows)
@@ -196,6 +200,7 @@ public sealed partial class GroupState : IDisposable
                 : null;
             if (Operation.IsMergeStep(alone)) return ApplyMerge(commands.Operation, answers);
             if (alone == OperationKind.Note) return ApplyNote(commands.Operation, answers);
+            if (alone == OperationKind.Fill) return ApplyFill(commands.Operation, answers);
             if (IsFrozen) AnswerFrozen(in commands, answers, answersStart);
             else if (alone == OperationKind.Split) return new EntryEffects(1, ApplySplit(commands.Operation, answers));
             else if (commands.Session.IsNone) ApplyUnsessioned(commands.Operation, answers);

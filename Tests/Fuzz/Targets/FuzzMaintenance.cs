@@ -7,11 +7,12 @@ internal static class FuzzMaintenance
 {
     private const int BaseVersion = 50;
 
-    public static byte[] Any(FuzzRandom random) => random.Below(4) switch
+    public static byte[] Any(FuzzRandom random) => random.Below(5) switch
     {
         0 => new ReplicaNote((NoteKind)(1 + random.Below(7)), random.Number()) { Content = FuzzBatches.Key(random) }
             .Encode(),
         1 => Operation.RaiseVersions(BaseVersion, KeyRange.Of(FuzzBatches.Key(random))),
+        2 => new RowFill(0, KeyRange.Of(FuzzBatches.Key(random)), "backup", new RowSum(1, 1, random.Number())).Encode(),
         _ => Operation.Load(BaseVersion, [Row(random), Row(random)], new ByteBuffer(),
             random.OneIn(2) ? OperationKind.Load : OperationKind.LoadUnlessEnded),
     };
@@ -23,6 +24,7 @@ internal static class FuzzMaintenance
         var reader = new ByteReader(bytes.AsSpan(1));
         if (read.Kind == OperationKind.Note && ReplicaNote.TryRead(ref reader, out ReplicaNote note))
             return note.Encode();
+        if (RowFill.Decode(bytes) is { } fill) return fill.Encode();
         if (read.Kind == OperationKind.RaiseVersions)
             return Operation.RaiseVersions(read.Number, new KeyRange(read.Key.ToArray(), read.End.ToArray()));
         List<BackupRow> rows = [];

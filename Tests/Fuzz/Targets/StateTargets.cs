@@ -72,8 +72,13 @@ internal sealed class ApplyTarget : FuzzTarget
         return state;
     }
 
-    public static LogEntry Entry(GroupState state, byte[] payload) =>
-        new(new Term(1), state.LastApplied.Index.Next(), EntryKind.Command, payload);
+    /// <summary>Makes a state's next entry. If that is a fill, the state gets its rows as a replica would give them.</summary>
+    public static LogEntry Entry(GroupState state, byte[] payload)
+    {
+        var entry = new LogEntry(new Term(1), state.LastApplied.Index.Next(), EntryKind.Command, payload);
+        if (RowFill.Of(entry) is { } fill && state.FindRefusal(fill) is null) state.FilledRows = state.Rows.View().Fork();
+        return entry;
+    }
 
     public static byte[] Encode(GroupState state)
     {

@@ -126,6 +126,47 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public void Files_of_an_interrupted_installation_never_join_a_later_state()
+    {
+        var stage = new EngineStage(nodes: 3, _faults);
+        (NodeName leader, NodeName behind) = (stage.Cluster.Leader(), stage.Cluster.Followers()[0]);
+        stage.Cluster.CrashNode(behind);
+        for (int i = 0; i < 10; i++) stage.Put($"k{i}", new string('x', 500));
+        stage.CutLog(leader);
+        stage.Cluster.EngineOf(behind).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(0.01));
+        stage.Cluster.StartNode(behind);
+        stage.Cluster.RunUntil(() => stage.Cluster.EngineOf(behind).Files > 0, Seconds(20), "a file is ingested");
+        stage.Cluster.CrashNode(behind, CrashLoss.Everything);
+
+        stage.Cluster.Run(() => stage.Client.DeleteAsync("k0"));
+        stage.CutLog(leader);
+        stage.Restart(behind);
+        stage.Cluster.WaitForEqualReplicas();
+        Assert.False(stage.Cluster.ReplicaOn(behind).State.Rows.TryGet(default, "k0"u8, out _, out _), "the row has returned");
+    }
+
+    [Fact]
+    public void A_snapshot_is_read_once_and_several_of_its_chunks_are_in_flight()
+    {
+        var stage = new EngineStage(nodes: 3, change: options => options with { Replica = new() { SnapshotChunkBytes = 1024 } });
+        (NodeName leader, NodeName behind) = (stage.Cluster.Leader(), stage.Cluster.Followers()[0]);
+        stage.Cluster.CrashNode(behind);
+        for (int i = 0; i < 40; i++) stage.Put($"k{i}", new string('x', 1000));
+        stage.CutLog(leader);
+        stage.Cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.05), Seconds(0.05)) };
+        long steps = stage.EngineOn(leader).CursorSteps;
+        stage.Cluster.StartNode(behind);
+        stage.Cluster.RunUntil(() => !stage.Cluster.ReplicaOn(leader).Snapshots.Sender.IsIdle, Seconds(20), "the transfer begins");
+        TimeSpan began = stage.Cluster.Time.Now;
+        stage.Cluster.RunUntil(() => stage.Cluster.ReplicaOn(leader).Snapshots.Sender.IsIdle, Seconds(20), "it has ended");
+
+        // One chunk at a time would take 41 round trips of 0.1 s.
+        Assert.InRange(stage.Cluster.Time.Now - began, Seconds(0.5), Seconds(1.5));
+        Assert.InRange(stage.EngineOn(leader).CursorSteps - steps, 40, 50);
+        stage.Cluster.WaitForEqualReplicas();
+    }
+
+    [Fact]
     public void A_deleted_row_stays_deleted_after_a_restart()
     {
         var stage = new EngineStage(nodes: 1, _faults);
@@ -151,7 +192,7 @@ public sealed class CheckpointTests
         StoreNode node = stage.Cluster.Nodes[stage.FirstNode];
         Replica other = node.Find(new GroupId(2))!;
         var unfinished =
-            new DiskInstallation(node.States.Engine!, other.Storage, default, checksum: 0, new StoreLimits());
+            new DiskInstallation(node.States.Engine!, other.Storage, default, lengthBytes: 0, new StoreLimits());
         stage.Checkpoint(stage.FirstNode);
         Assert.Equal(0, stage.Cluster.ReplicaOn(stage.FirstNode).LogBytes);
         Assert.True(unfinished.DisposeAsync().AsTask().IsCompletedSuccessfully);

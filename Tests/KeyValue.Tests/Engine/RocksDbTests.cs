@@ -26,6 +26,43 @@ public sealed class RocksDbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_ingested_file_is_durable_and_hidden_from_earlier_snapshots_and_others_are_deleted()
+    {
+        using IEngineReader before = _engine.Snapshot();
+        using (IEngineFile file = _engine.CreateFile())
+        {
+            for (int i = 0; i < Rows; i++) file.Put(KeyOf(i), ValueOf(i));
+            file.Finish();
+            await _engine.IngestAsync(file);
+        }
+        Assert.Equal((0, Rows), (Count(before), Count(_engine.Latest)));
+        using IEngineFile interrupted = _engine.CreateFile();
+        interrupted.Put(KeyOf(Rows), []);
+        Assert.Single(Directory.GetFiles(Folder, "*.unfinished"));
+
+        await ReopenAsync();
+        Assert.Equal(Rows, Count(_engine.Latest));
+        Assert.Equal(ValueOf(7), Get(KeyOf(7)));
+        Assert.Empty(Directory.GetFiles(Folder, "*.unfinished"));
+    }
+
+    /// <summary>A restart may give a new state the space of one that was deleted.</summary>
+    [Fact]
+    public async Task An_earlier_range_deletion_does_not_hide_an_ingested_file()
+    {
+        await FillAsync();
+        await WriteAsync(batch => batch.DeleteRange([0], [255]));
+        await ReopenAsync();
+        using IEngineFile file = _engine.CreateFile();
+        file.Put(KeyOf(7), ValueOf(8));
+        file.Finish();
+        await _engine.IngestAsync(file);
+        await ReopenAsync();
+        Assert.Equal(1, Count(_engine.Latest));
+        Assert.Equal(ValueOf(8), Get(KeyOf(7)));
+    }
+
+    [Fact]
     public async Task A_damaged_file_fails_gets_and_cursors_instead_of_hiding_or_changing_rows()
     {
         await FillAsync();

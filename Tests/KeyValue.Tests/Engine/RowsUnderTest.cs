@@ -54,7 +54,7 @@ internal sealed class RowsUnderTest : IAsyncDisposable
     public RowSaving? BeginSaving(IRows rows) =>
         (rows as DiskRows)?.BeginSaving(() => Access!.Spaces.Create(Storage, isForInstallation: false));
 
-    public static Task WriteAsync(RowSaving saving) => saving.WriteAsync(() => [1], areNew: false);
+    public static Task WriteAsync(RowSaving saving) => saving.WriteAsync(() => [1], isDurable: true);
 
     public async ValueTask DisposeAsync()
     {

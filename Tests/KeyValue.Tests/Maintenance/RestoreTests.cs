@@ -239,14 +239,4 @@ public sealed class RestoreTests
 
     private void Restore(string name, params BackupRow[] rows) =>
         _cluster.Run(() => new ClusterRestore(_cluster.CreateClient(), new ListedBackup(name, rows)).RunAsync());
-
-    private sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
-    {
-        public long HighestVersion => Highest;
-
-        public IBackup? Earlier => null;
-
-        public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
-            Content.ToAsyncEnumerable();
-    }
 }

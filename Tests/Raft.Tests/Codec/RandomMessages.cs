@@ -3,7 +3,7 @@ namespace Orleans.Raft.Core.Tests;
 /// <summary>Messages with random contents, small and extreme numbers among them.</summary>
 internal static class RandomMessages
 {
-    public const int Kinds = 19;
+    public const int Kinds = 20;
 
     public static MessageAddress Address(ref SplitMix64 random) =>
         new(new GroupId((uint)Number(ref random)), new ReplicaId(Number(ref random)),
@@ -34,6 +34,7 @@ internal static class RandomMessages
             16 => new FallenSilent(term, Number(ref random)),
             17 => new ReplicaDigest(term, Index(ref random), Number(ref random), random.NextBelow(2) == 0,
                 new ReplicaId(Number(ref random)), random.NextBelow(2) == 0),
+            18 => new SnapshotIndex(term, Index(ref random), random.NextBelow(2) == 0),
             _ => new SnapshotChunkReply(term, EntryId(ref random), (long)random.NextBelow(1_000) - 1),
         };
     }

@@ -37,6 +37,22 @@ public sealed class EngineMutations
         faults => new CheckpointTests(faults).An_installed_snapshot_survives_a_power_failure());
 
     [Fact]
+    public void Detects_a_file_that_is_ingested_before_its_space_is_durable() => Mutation.IsFound(
+        FaultPoint.IngestedBeforeNamed, "has returned",
+        faults => new CheckpointTests(faults).Files_of_an_interrupted_installation_never_join_a_later_state());
+
+    [Fact]
+    public void Detects_a_replica_that_restores_other_rows() => Mutation.IsFound(
+        FaultPoint.FillUnchecked, "has kept other rows",
+        faults => new KeyValue.Tests.Maintenance.FillTests(faults).A_replica_with_another_copy_of_the_backup_is_replaced());
+
+    [Fact]
+    public void Detects_a_restore_that_ends_while_replicas_need_its_backup() => Mutation.IsFound(
+        FaultPoint.FillEndsBeforeSnapshots, "still needs the backup",
+        faults => new KeyValue.Tests.Maintenance.FillTests(faults)
+            .A_restore_that_has_ended_survives_a_power_failure_without_its_backup());
+
+    [Fact]
     public void Detects_deleted_rows_that_return() => Mutation.IsFound(
         FaultPoint.DeletedRowsKept, "has returned",
         faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());

@@ -112,6 +112,8 @@ internal sealed partial class InvariantChecker
         {
             LogIndex next = state.LastApplied.Index.Next();
             if (next <= replica.Core.Log.Compacted.Index || next > replica.Core.LastApplied) return;
+            // A fill needs its backup.
+            if (RowFill.Of(replica.Core.Log[next]) is not null) return;
             target = state.Snapshot();
             state.Apply(replica.Core.Log[next], null);
         }

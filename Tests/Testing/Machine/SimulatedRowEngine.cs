@@ -32,6 +32,9 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>How many snapshots and cursors are not disposed.</summary>
     public int OpenReaders { get; private set; }
 
+    /// <summary>How often cursors have moved.</summary>
+    public long CursorSteps { get; private set; }
+
     /// <summary>How many keys the engine holds.</summary>
     public int Count => _file.Data.Count;
 
@@ -217,6 +220,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             engine.RequireOpen();
+            engine.CursorSteps++;
             Spoil();
             if (!found || start.AsSpan().SequenceCompareTo(cursor.Key) > 0
                 || end.AsSpan().SequenceCompareTo(cursor.Key) <= 0)

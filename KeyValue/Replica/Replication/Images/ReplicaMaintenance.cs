@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Serves the steps of backups and comparisons. Used only within the replica's turn.</summary>
+/// <summary>Serves the steps of backups, restores and comparisons. Used only within the replica's turn.</summary>
 internal sealed class ReplicaMaintenance(Replica replica)
 {
     public WriteHold Hold { get; } = new(replica);
@@ -12,6 +13,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
     public ChangedKeys Changed { get; } = new(replica);
 
     public DigestExchange Digests { get; } = new(replica);
+
+    public ReplicaFills Fills { get; } = new(replica);
 
     /// <summary>
     /// Whether this replica leads and the group's feature level supports notes, the log entries that tell all replicas
@@ -25,16 +28,16 @@ internal sealed class ReplicaMaintenance(Replica replica)
         {
             replica.Answer(input, DescribeActivity(asked) with { LeaderHint = replica.LeaderNode });
         }
+        else if (RowFill.Decode(input.Request.Batch.Span) is { } fill && replica.Group != GroupId.Meta)
+        {
+            if (CanPropose) replica.Answer(input, Answer(Fills.Continue(fill).Encode()));
+            else SendElsewhere(input);
+        }
         else if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
         {
             replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
         }
-        else if (!CanPropose)
-        {
-            // Wake up, because a silent group may have lost its leader without noticing.
-            replica.Core.Wake(replica.Now);
-            replica.SendElsewhere(input);
-        }
+        else if (!CanPropose) SendElsewhere(input);
         else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin) _ = TellLeadersAsync(input, request);
         else if (Images.CanRead(request) && replica.State.Rows.OnDisk is { } disk)
             _ = AnswerPageAsync(input, Images.ReadAsync(request, disk));
@@ -61,6 +64,14 @@ internal sealed class ReplicaMaintenance(Replica replica)
         Images.DropAll();
         Changed.Clear();
         Digests.Dispose();
+        Fills.Applier.Stop();
+    }
+
+    private void SendElsewhere(RequestInput input)
+    {
+        // Wake up, because a silent group may have lost its leader without noticing.
+        replica.Core.Wake(replica.Now);
+        replica.SendElsewhere(input);
     }
 
     /// <remarks>An older gateway passes the request to the leader, whichever node it names.</remarks>

@@ -63,6 +63,7 @@ public sealed partial class Replica
         _report.CountWrites(effects.Commands);
         if (effects.SplitOff is { } splitOff) NoteSplit(entry.Index, splitOff);
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
+        if (effects.Fill is { } fill) Maintenance.Fills.NoteApplied(fill, entry.Index);
         if (effects.Note is not { } note) return;
         Maintenance.OnNote(note);
         SplitCounting.OnNote(State, note);

@@ -95,7 +95,9 @@ internal sealed class RequestServer(
         // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
         // A merge step needs the time at any level, because a takeover can bring the group's first deadlines.
         bool isMergeStep = Operation.IsMergeStep(Operation.KindOf(operation));
-        bool needsTime = isMergeStep || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
+        // So can a fill.
+        bool needsTime = isMergeStep || Operation.KindOf(operation) == OperationKind.Fill
+            || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
         else ProposeChecked(request);

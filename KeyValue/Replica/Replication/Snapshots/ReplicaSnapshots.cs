@@ -19,7 +19,7 @@ internal sealed class ReplicaSnapshots(Replica replica, TaskScheduler scheduler,
     /// </summary>
     public SplitOffReplicas SplitOff { get; } = new(replica);
 
-    public string? Problem => Taking.Problem ?? Receiver.Problem;
+    public string? Problem => Taking.Problem ?? Receiver.Problem ?? replica.Maintenance.Fills.Applier.Problem;
 
     /// <summary>Whether no snapshot is under way or still needed, here or in a split-off replica.</summary>
     public bool IsIdle =>

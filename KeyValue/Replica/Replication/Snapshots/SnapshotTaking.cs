@@ -126,7 +126,8 @@ internal sealed class SnapshotTaking
         }
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
         _peakStateBytes = Math.Max(_peakStateBytes, _replica.State.SnapshotBytes);
-        if (IsSplitOff || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots)) TryTake();
+        if (IsSplitOff || _replica.Maintenance.Fills.NeedsSnapshot || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots))
+            TryTake();
     }
 
     /// <summary>

@@ -27,7 +27,8 @@ public sealed partial class Replica
     /// split-off replica.
     /// </summary>
     private bool IsIdle => _requests.IsIdle && Snapshots.IsIdle && !IsStalled
-        && !AwaitsBase && State.Transactions.IsEmpty && Maintenance.Digests.IsIdle;
+        && !AwaitsBase && State.Transactions.IsEmpty && Maintenance.Digests.IsIdle
+        && !Maintenance.Fills.Applier.HoldsEntries;
 
     internal void RunTurn()
     {
@@ -76,6 +77,7 @@ public sealed partial class Replica
         if (message is AppendEntriesReply reply && reply.Term == Core.Term)
             _members.Prompt.NoteAcknowledged(from, reply.MatchIndex, Core.Configuration);
         if (message is ReplicaDigest digest) Maintenance.Digests.OnDigest(from, digest);
+        else if (message is SnapshotIndex index) Maintenance.Fills.OnMessage(from, index);
         else Core.Step(from, message, Now);
     }
 
@@ -208,7 +210,8 @@ public sealed partial class Replica
 
     private bool ApplyCommitted()
     {
-        ReadOnlyMemory<LogEntry> entries = _requests.Fetcher.TakeReady(Core.NextCommitted(ApplyMaxBytes));
+        ReadOnlyMemory<LogEntry> entries =
+            _requests.Fetcher.TakeReady(Maintenance.Fills.Applier.TakeReady(Core.NextCommitted(ApplyMaxBytes)));
         if (entries.IsEmpty) return false;
         foreach (ref readonly LogEntry entry in entries.Span)
         {

@@ -20,8 +20,8 @@ internal sealed class RowFetcher(Replica replica)
     public bool IsIdle => !_isFetching && _reads == 0;
 
     /// <summary>Whether committed entries may have been waiting for their rows since an earlier turn.</summary>
-    public bool HoldsEntries =>
-        replica.State.Rows.OnDisk is not null && replica.Core.LastApplied < replica.Core.CommitIndex;
+    public bool HoldsEntries => replica.Core.LastApplied < replica.Core.CommitIndex
+        && (replica.State.Rows.OnDisk is not null || replica.Maintenance.Fills.Applier.HasHeldEntries);
 
     /// <summary>Whether many entries of the log were not applied after the last turn. Any thread may read this.
     /// </summary>

@@ -1,0 +1,95 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.Storage;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Holds a committed fill back until the replica has built its rows. If that fails, it tries again. If it cannot read the
+/// backup although a majority has stored the rows, it gives up, and the group replaces the replica. Used only within the
+/// replica's turn.
+/// </summary>
+internal sealed class FillApplier(Replica replica, MemberSnapshots members)
+{
+    private readonly SnapshotTrouble _trouble = new();
+    private readonly TurnTimer _retry = new(replica);
+    private FillBuild? _build;
+    private bool _awaitsRetry;
+    private bool _lacksBackup;
+
+    public bool HoldsEntries => _build is not null || _awaitsRetry;
+
+    /// <summary>Whether it has ever held entries back. The last of them may still wait for the end of this turn.</summary>
+    public bool HasHeldEntries { get; private set; }
+
+    /// <summary>How many of the backup's rows the running build has read.</summary>
+    public long Rows => _build?.Rows ?? 0;
+
+    /// <summary>Why the last build has failed; null if it has not. Any thread may read this.</summary>
+    public string? Problem => _trouble.Problem;
+
+    /// <summary>Returns the first of the next committed entries that need no rows from a backup, or have them.</summary>
+    public ReadOnlyMemory<LogEntry> TakeReady(ReadOnlyMemory<LogEntry> entries)
+    {
+        if (HoldsEntries) return default;
+        ReadOnlySpan<LogEntry> all = entries.Span;
+        for (int i = 0; i < all.Length; i++)
+        {
+            if (RowFill.Of(all[i]) is not { } fill) continue;
+            // The build needs the state just before the fill.
+            if (i > 0) return entries[..i];
+            if (replica.State.FilledRows is not null || replica.State.FindRefusal(fill) is not null) return entries[..1];
+            HasHeldEntries = true;
+            _ = BuildAsync(_build = new FillBuild(replica, fill), fill, all[0].Id);
+            return default;
+        }
+        return entries;
+    }
+
+    /// <summary>Called when a member has told which snapshot it has.</summary>
+    public void GiveUpIfOthersHaveRows()
+    {
+        if (Problem is { } problem && _awaitsRetry && _lacksBackup && members.HasMajority(_trouble.Last.Index))
+            throw new CorruptionException(DiskEngine.Folder, 0, $"{problem}. Its group replaces this replica.");
+    }
+
+    public void Stop() => _retry.Cancel();
+
+    private async Task BuildAsync(FillBuild build, RowFill fill, EntryId entry)
+    {
+        try
+        {
+            IRows rows = await build.RunAsync();
+            replica.Post(new ContinuationInput(_ => OnBuilt(rows), evenIfStopped: true));
+        }
+#pragma warning disable CA1031 // The source of backups can throw anything, and may work the next time.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            bool isFatal = failure is FencedException or InvariantViolationException || EngineDamage.IsIn(failure);
+            if (failure is DiskException { Failure: not (DiskFailure.Full or DiskFailure.InUse) })
+                replica.Post(new StorageFailedInput(failure));
+            else if (isFatal) replica.Fail(failure);
+            else replica.Post(new ContinuationInput(_ => OnFailed(fill, entry, failure)));
+        }
+    }
+
+    private void OnBuilt(IRows rows)
+    {
+        _build = null;
+        _trouble.Forget();
+        if (replica.StopReason is null) replica.State.FilledRows = rows;
+        else rows.Dispose();
+    }
+
+    private void OnFailed(RowFill fill, EntryId entry, Exception failure)
+    {
+        // A snapshot would need the same room.
+        (_build, _awaitsRetry, _lacksBackup) = (null, true, failure is not (DiskException or InsufficientMemoryException));
+        string reason = failure.Message.TrimEnd('.');
+        TimeSpan wait = _trouble.Note(
+            entry, $"{replica.Group} cannot restore its rows from the backup {fill.Backup}: {reason}", replica.Now);
+        ReplicaLog.NotFilled(replica.Logger, replica.Host.Name, Problem!, wait);
+        _retry.Set(wait, () => _awaitsRetry = false);
+        members.Ask();
+    }
+}
