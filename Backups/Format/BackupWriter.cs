@@ -14,6 +14,9 @@ internal sealed class BackupWriter(BackupKey? key, Func<ReadOnlyMemory<byte>, Va
     private byte[] _block = [];
     private uint _checksum;
 
+    /// <summary>The size of the keys and values so far.</summary>
+    public long KeyValueBytes { get; private set; }
+
     /// <param name="progress">Gets the number of rows so far.</param>
     /// <returns>The number of rows and deletions.</returns>
     public async Task<long> WriteAsync(BackupHead head, IAsyncEnumerable<BackupRow> rows, Action<long>? progress = null)
@@ -30,6 +33,7 @@ internal sealed class BackupWriter(BackupKey? key, Func<ReadOnlyMemory<byte>, Va
         {
             content.Add(row);
             count++;
+            KeyValueBytes += row.Key.Length + row.Value.Length;
             if (content.Written.Length < BackupFormat.BlockBytes) continue;
             await write(Pack(content.Written.Span));
             content.Reset();

@@ -23,6 +23,9 @@ internal sealed class BackupTaker(
     private static readonly TimeSpan WorkSlice = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestRest = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Is told how many bytes of a full backup's keys and values are written, and how many there are.</summary>
+    public Action<long, long>? Progress { get; init; }
+
     /// <summary>Makes one attempt, and returns the record with its outcome.</summary>
     public async Task<ScheduleRecord> RunAsync(ScheduleRecord record, CancellationToken token)
     {
@@ -127,7 +130,8 @@ internal sealed class BackupTaker(
                 bool isInOrder = image.Moment.ToUnixTimeMilliseconds() >= position;
                 BackupHead head = content.Head;
                 if (!isInOrder) head = head with { Id = StoredBackup.NewId(position, isPointer: false) };
-                (long rows, long bytes) = await StoreAsync(content with { Head = head }, head.Moment, key, token);
+                (long rows, long bytes) = await StoreAsync(
+                    content with { Head = head }, head.Moment, key, await content.FindBytesAsync(image, token), token);
                 if (!isInOrder) await StorePointerAsync(head, position, key, token);
                 return new GoodBackup(
                     head.Id, image.Moment, head.Since is null, rows, bytes, time.GetElapsedTime(start));
@@ -150,7 +154,7 @@ internal sealed class BackupTaker(
             Sections = null,
         };
         await StoreAsync(new BackupContent(head, AsyncEnumerable.Empty<BackupRow>()),
-            DateTimeOffset.FromUnixTimeMilliseconds(position), key, token);
+            DateTimeOffset.FromUnixTimeMilliseconds(position), key, totalBytes: null, token);
     }
 
     /// <summary>Opens the last good backup; null if the next one must be a full one.</summary>
@@ -174,7 +178,7 @@ internal sealed class BackupTaker(
     }
 
     private async Task<(long Rows, long Bytes)> StoreAsync(
-        BackupContent content, DateTimeOffset timeInName, BackupKey? key, CancellationToken token)
+        BackupContent content, DateTimeOffset timeInName, BackupKey? key, long? totalBytes, CancellationToken token)
     {
         string name = StoredBackup.NameOf(content.Head, timeInName);
         (long rows, long length, long worksSince) = (0, 0, time.GetTimestamp());
@@ -188,7 +192,8 @@ internal sealed class BackupTaker(
                 await Task.Delay(worked < LongestRest ? worked : LongestRest, time, token);
                 worksSince = time.GetTimestamp();
             });
-            rows = await writer.WriteAsync(content.Head, content.Rows);
+            rows = await writer.WriteAsync(content.Head, content.Rows,
+                totalBytes is { } total ? _ => Progress?.Invoke(writer.KeyValueBytes, total) : null);
         }, token);
         try
         {

@@ -99,7 +99,15 @@ internal sealed class ClusterAdministration(
         CertificateEnd = node.CertificateEnd,
         Notice = node.Notice,
         DirectLinks = node.DirectLinks,
+        Work = node.Work is [_, ..] work ? Array.ConvertAll(work, ToProgress) : null,
     };
+
+    private static WorkProgress ToProgress(string sent)
+    {
+        string[] lines = sent.Split('\n');
+        return new WorkProgress(lines[0], double.Parse(lines[1], CultureInfo.InvariantCulture),
+            lines[2] is "" ? null : TimeSpan.FromSeconds(double.Parse(lines[2], CultureInfo.InvariantCulture)));
+    }
 
     private static ReplicaView ToView(NodeName node, PeerInfo peer) => new(
         new ReplicaStatus(new GroupId(peer.Group), node, peer.Role, new Term(peer.Term), new LogIndex(peer.Commit),

@@ -150,6 +150,10 @@ public sealed record NodeStatusMessage(
     /// <summary>Null before version 0.4.0.</summary>
     [Id(19)]
     public string[]? DirectLinks { get; init; }
+
+    /// <summary>Long work, each as three lines: its name, the share that is done, and the seconds left if known.</summary>
+    [Id(20)]
+    public string[]? Work { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

@@ -32,6 +32,8 @@ internal static class MessageConverter
             CacheMisses = status.Health?.Engine?.CacheMisses ?? 0,
             EngineSlowsWrites = status.Health?.Engine?.SlowsWrites ?? false,
             SlowestFlush = status.Health?.SlowestFlush,
+            Work = (status.Health?.Work ?? []).Concat(options.Work.All ?? []).Select(work =>
+                FormattableString.Invariant($"{work.What}\n{work.Share}\n{work.Left?.TotalSeconds}")).ToArray(),
             Time = TimeProvider.System.GetUtcNow(),
             CertificateEnd = options.CertificateEnd?.Invoke(),
             Notice = string.Join("; ", new[] { status.Health?.Notice, options.Notice?.Invoke() }.OfType<string>())

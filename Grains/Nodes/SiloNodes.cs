@@ -221,6 +221,12 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private SiloNode Make(NodeName name) =>
         new(name, Options.ZoneOf(name), Options, _grains, Network, _surroundings, Loop, _logger);
 
+    /// <summary>Shows long work in the silo's status, until <see cref="EndWork"/>.</summary>
+    internal WorkProgress NoteWork(string what, long done, long total) =>
+        Options.Work.Note(what, done, total, TimeSpan.FromMilliseconds(Environment.TickCount64));
+
+    internal void EndWork(string what) => Options.Work.End(what);
+
     private InvalidOperationException HostedAlready(NodeName name) => new($"{SiloName} hosts {name} already.");
 
     /// <summary>Opens the node that has the silo's name.</summary>

@@ -117,6 +117,9 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
+    /// <summary>The silo's own long work, for its status.</summary>
+    internal WorkMeters Work { get; } = new();
+
     /// <summary>Reads the rows to restore from the backup with a given name; null if the host has no backups.</summary>
     internal Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup { get; set; }
 

@@ -13,6 +13,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     SiloNodes nodes, SiloStore store, ProviderRuntime runtime, ILogger<BackupSchedule> logger)
     : Job("backups", TimeSpan.Zero), IDisposable
 {
+    private const string Work = "backup";
+
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     /// <summary>How much longer a silo waits than the one that took the last backup.</summary>
@@ -67,8 +69,18 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
             await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, new(runtime.NewId()), token);
             return null;
         }
-        var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, runtime.Time);
-        record = await taker.RunAsync(record with { Writer = nodes.SiloName, Served = wish }, token);
+        var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, runtime.Time)
+        {
+            Progress = (done, total) => nodes.NoteWork(Work, done, total),
+        };
+        try
+        {
+            record = await taker.RunAsync(record with { Writer = nodes.SiloName, Served = wish }, token);
+        }
+        finally
+        {
+            nodes.EndWork(Work);
+        }
         if (record.Failure is { } failure) LogFailed(logger, record.Place!, failure.Message);
         else LogTaken(
             logger, record.Good!.IsFull ? "full backup" : "backup of changes", record.Good.Rows, record.Place!);

@@ -15,6 +15,8 @@ internal sealed partial class SiloRestore(
 {
     public const string Reason = "the store may have to be restored first";
 
+    private const string Work = "restore";
+
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan HoldPeriod = TimeSpan.FromMilliseconds(50);
@@ -170,13 +172,24 @@ internal sealed partial class SiloRestore(
     {
         Notice("this silo checks the backup that it will restore");
         using BackupSource source = settings.OpenSource();
-        if (await restore.RunAsync(source, settings.RestoreAt,
-            (backup, done, all) => Notice($"this silo has restored {done} of {all} rows of {backup.Path}"), token)
-            is not var (restored, rows)) return false;
+        (BackupFile? Backup, long Rows)? result;
+        try
+        {
+            result = await restore.RunAsync(source, settings.RestoreAt, NoteProgress, token);
+        }
+        finally
+        {
+            nodes.EndWork(Work);
+        }
+        if (result is not var (restored, rows)) return false;
         if (restored is null) LogEmpty(logger, place);
         else LogRestored(logger, rows, restored.Path, restored.Name);
         return true;
     }
+
+    private void NoteProgress(BackupFile backup, long done, long all) =>
+        Notice($"this silo has restored {done} of {all} rows of {backup.Path}"
+            + (nodes.NoteWork(Work, done, all).Left is { } left ? $"; about {left.TotalSeconds:F0} s are left" : ""));
 
     private void Notice(string state)
     {

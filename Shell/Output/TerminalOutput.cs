@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Spectre.Console;
 using Spectre.Console.Rendering;
@@ -64,8 +65,16 @@ internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : S
 
     private sealed class ProgressBar(ProgressTask task) : IProgressSink
     {
+        private static readonly TimeSpan EstimatesAfter = TimeSpan.FromSeconds(2);
+
+        private long _beganAt = Stopwatch.GetTimestamp();
+
         public void Report(double? fraction, string text)
         {
+            // A command's next step begins at zero again.
+            if (fraction < task.Value) _beganAt = Stopwatch.GetTimestamp();
+            if (fraction is > 0 and < 1 and var done && Stopwatch.GetElapsedTime(_beganAt) is var passed && passed > EstimatesAfter)
+                text += $", about {passed.TotalSeconds * (1 - done) / done:F0} s left";
             task.IsIndeterminate = fraction is null;
             if (fraction is { } value) task.Value = value;
             task.Description = Markup.Escape(text);

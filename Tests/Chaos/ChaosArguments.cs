@@ -24,7 +24,7 @@ internal sealed class ChaosArguments
         "Maximum operations per second, for all clients together.");
     private readonly Option<string[]> _faults = StrictCommandLine.List("--faults",
         "Kinds of faults, comma-separated: kill, stop, full; embedded also node-kill, isolate, merge; engines only "
-        + "checkpoint, compaction, split, installation, conversion, power (default: all).");
+        + "checkpoint, compaction, split, installation, ingestion, conversion, power (default: all).");
     private readonly Option<string?> _data = new("--data") { Description =
         "An empty directory (default: a new temporary one, removed if all is well)." };
     private readonly Option<string> _storeData = new("--data") { Required = true };

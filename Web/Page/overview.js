@@ -5,8 +5,8 @@ import { readActivity } from "./activity.js";
 import { Problem, lately } from "./api.js";
 import { chart, joinElections, latest, withSilos } from "./charts.js";
 import { h } from "./dom.js";
-import { ago, bytesOf, clock, date, milliseconds, number, show, size } from "./format.js";
-import { badge, button, card, columns, facts, link, notice, quiet, row, table } from "./parts.js";
+import { ago, bytesOf, clock, date, duration, milliseconds, number, show, size } from "./format.js";
+import { badge, button, card, columns, facts, link, notice, progress, quiet, row, table } from "./parts.js";
 import { census, countOf, keyOf, stateLink } from "./states.js";
 
 const MOST_SQUARES = 60;
@@ -21,6 +21,7 @@ export async function overview(cluster) {
   const isKnown = !(activity instanceof Problem);
   return [
     h("div", { role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
+    longWork(cluster),
     tiles(cluster, isKnown ? activity.slices.at(-1) : undefined),
     isKnown
       ? columns(
@@ -134,6 +135,27 @@ function silo(node, cluster) {
       cluster.hasFaults && faults,
     ),
   );
+}
+
+/** @param {Cluster} cluster */
+function longWork(cluster) {
+  const all = cluster.nodes.flatMap((node) => node.health?.work ?? []);
+  return (
+    all.length > 0 &&
+    card(
+      "Under way",
+      all.map(({ what, share, left }) => {
+        const rest = left ? `, about ${duration(secondsOf(left))} left` : "";
+        return row(progress(`${what}: ${Math.floor(100 * share)} %${rest}`, share, 1));
+      }),
+    )
+  );
+}
+
+/** @param {string} span As .NET writes it: [days.]hours:minutes:seconds. */
+function secondsOf(span) {
+  const [seconds = 0, minutes = 0, hours = 0, days = 0] = span.split(/[.:]/).map(Number).reverse();
+  return ((days * 24 + hours) * 60 + minutes) * 60 + seconds;
 }
 
 /** @param {Cluster} cluster */

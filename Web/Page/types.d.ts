@@ -30,6 +30,7 @@ interface ClusterNode {
     memoryRoomBytes?: number;
     certificateEnd?: string;
     notice?: string;
+    work?: { what: string; share: number; left?: string }[];
   };
 }
 

@@ -41,6 +41,9 @@ public sealed class ClusterChanges
 
     public IReadOnlyList<BackupSection> Sections { get; }
 
+    /// <summary>The size of all rows of the later image.</summary>
+    internal long KeyValueBytes => _groups.Sum(group => group.KeyValueBytes);
+
     /// <summary>Whether every group knows its changes.</summary>
     public bool AreAllKnown => _groups.TrueForAll(group => group.PassedMilliseconds is not null);
 

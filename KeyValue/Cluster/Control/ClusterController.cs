@@ -51,6 +51,9 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 
     public LevelKeeper Levels { private get; init; } = new(node, logger);
 
+    /// <summary>Null unless this is the controller, and replicas are being copied.</summary>
+    public WorkProgress[]? Work => _registry?.Repair.Current;
+
     /// <summary>Exposed for tests.</summary>
     internal MetaRegistry? Registry => _registry;
 
@@ -234,6 +237,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
         ClusterModel model = registry.Model(now);
+        registry.Repair.Note(model, Placement, now);
         Forget(registry, model, now, round);
         if (MustHurry(registry)) _runs.NoteNews();
         foreach (Decision decision in PlacementController.Decide(model, Placement))

@@ -280,6 +280,7 @@ public sealed partial class StoreNode : IAsyncDisposable
                 Notice = Space.Warning,
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
+                Work = Control?.Controller.Work,
             },
             Events = Control?.Story?.Events,
         };

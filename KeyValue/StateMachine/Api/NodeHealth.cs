@@ -40,4 +40,7 @@ public sealed record NodeHealth(string Version)
     /// is a silo of version 0.4.0 or later.
     /// </summary>
     public IReadOnlyList<string>? DirectLinks { get; init; }
+
+    /// <summary>The long work that this node does or, as the controller, directs; null if there is none.</summary>
+    public IReadOnlyList<WorkProgress>? Work { get; init; }
 }

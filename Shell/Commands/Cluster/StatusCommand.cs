@@ -23,6 +23,7 @@ internal sealed class StatusCommand : ShellCommand
         A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
         slows_writes=. A silo adds direct_links=, the nodes that it reaches without Orleans' messages.
+        work node-1 what=repair|restore|backup percent= seconds_left=      for each long work under way
         With scheduled backups, the first line of `backups` follows.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
         only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
@@ -64,6 +65,7 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         List<string> health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
+        health.AddRange(status.Nodes.SelectMany(node => node.Health?.Work ?? [], DescribeWork));
         if (backups is not null) health.Add(BackupsCommand.Describe(backups, now));
         if (arguments.Has("health"))
         {
@@ -114,6 +116,10 @@ internal sealed class StatusCommand : ShellCommand
             + (health.DirectLinks is { } linked ? $" direct_links={Fields.Of(string.Join(',', linked))}" : "")
             + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
     }
+
+    private static string DescribeWork(NodeStatus node, WorkProgress work) => string.Create(CultureInfo.InvariantCulture,
+        $"work {Fields.Of(node.Node.Value)} what={Fields.Of(work.What)} percent={(int)(100 * work.Share)} "
+        + $"seconds_left={work.Left?.TotalSeconds:F0}");
 
     private static void PrintItems(ShellContext context, ClusterStatus status)
     {

@@ -28,6 +28,11 @@ internal static class StatusJson
                 .Time("certificateEnd", health.CertificateEnd).Number("memoryLimitBytes", health.MemoryLimitBytes)
                 .Number("memoryRoomBytes", health.MemoryRoomBytes).Text("notice", health.Notice);
             if (health.DirectLinks is { } linked) json.Texts("directLinks", linked);
+            if (health.Work is { } all)
+            {
+                json.List("work", all, work => json.Text("what", work.What).Fraction("share", work.Share)
+                    .Fraction("secondsLeft", work.Left?.TotalSeconds));
+            }
             if (health.Engine is not { } engine) json.Null("engine");
             else
                 json.BeginObject("engine").Number("diskBytes", engine.DiskBytes).Number("cacheBytes", engine.CacheBytes)

@@ -114,8 +114,9 @@ internal sealed class BackupCommand : ShellCommand
             try
             {
                 BackupContent content = await ChooseAsync(client, image, since, token);
-                long count =
-                    await writer.WriteAsync(content.Head, content.Rows, rows => progress.Report(null, $"{rows} rows"));
+                long? bytes = await content.FindBytesAsync(image, token);
+                long count = await writer.WriteAsync(content.Head, content.Rows,
+                    rows => progress.Report((double)writer.KeyValueBytes / bytes, $"{rows} rows"));
                 if (target is not null) await target.CompleteAsync(keepsMode: false);
                 return count;
             }

@@ -22,6 +22,19 @@ internal static class EngineMoments
         }, cancellation);
     }
 
+    /// <summary>Completes when a file for ingestion is begun, or when RocksDB then links it into its folder.</summary>
+    /// <param name="data">A directory above the silo's.</param>
+    public static Task IngestionAsync(string data, bool isLinked, CancellationToken cancellation)
+    {
+        bool isBegun = false;
+        return WatchAsync(data, change =>
+        {
+            if (change.ChangeType != WatcherChangeTypes.Created) return false;
+            isBegun |= Path.GetExtension(change.FullPath) == ".unfinished";
+            return isBegun && (!isLinked || Path.GetExtension(change.FullPath) == ".sst");
+        }, cancellation);
+    }
+
     private static bool IsLog(FileSystemEventArgs change) => Path.GetExtension(change.FullPath) == ".log";
 
     private static async Task WatchAsync(

@@ -36,6 +36,7 @@ public sealed class EnginesChaosHost : IChaosHost
             _ballast.WriteDuringAsync(blow.AtAsync(EngineMoments.CompactionAsync(_data[blow.Silo], end)), end));
         Add("split", SplitAsync);
         Add("installation", InstallAsync);
+        Add("ingestion", IngestAsync);
         Add("conversion", ConvertAsync);
         if (_impossible.Count == 0) Add("power", CutAllAsync);
     }
@@ -88,11 +89,24 @@ public sealed class EnginesChaosHost : IChaosHost
         await struck;
     }
 
-    private async Task InstallAsync(Blow blow, CancellationToken end)
+    private async Task MakeNeedSnapshotsAsync(int silo, CancellationToken end)
     {
-        Cluster.Kill(blow.Silo);
+        Cluster.Kill(silo);
         // The leaders keep a few megabytes of their logs for a silo that is away.
         for (int i = 0; i < 3; i++) await _ballast.WriteAllAsync(end);
+    }
+
+    private async Task IngestAsync(Blow blow, CancellationToken end)
+    {
+        await MakeNeedSnapshotsAsync(blow.Silo, end);
+        Task moment = EngineMoments.IngestionAsync(_data[blow.Silo], isLinked: blow.Random.Next(3) > 0, end);
+        Cluster.StartMissing();
+        await blow.AtAsync(moment);
+    }
+
+    private async Task InstallAsync(Blow blow, CancellationToken end)
+    {
+        await MakeNeedSnapshotsAsync(blow.Silo, end);
         Task sending = Task.WhenAny(Enumerable.Range(0, SiloCluster.Count).Where(silo => silo != blow.Silo)
             .Select(silo => Cluster.LoggedAsync(silo, ": sending snapshot ", end))).Unwrap();
         Cluster.StartMissing();

@@ -77,10 +77,18 @@ internal sealed class LeaderReport(Replica replica)
         _madeAt = now;
         _merges = state.Merges;
         _current = leads ? Make(now) : null;
+        // The next move waits until the controller has promoted the learner.
+        if (!isNews && HasLearnerCaughtUp(before!, _current!)) replica.Host.NoteGroupChanged();
         if (!isNews) return;
         replica.Host.NoteGroupChanged();
         if (_current is { } current) replica.Host.Activity?.NoteReport(before, current);
     }
+
+    private static bool HasLearnerCaughtUp(GroupReport before, GroupReport now) =>
+        now.Descriptor.Replicas.Any(one => one.Role == ReplicaRole.Learner && IsCaughtUp(now, one.Id) && !IsCaughtUp(before, one.Id));
+
+    private static bool IsCaughtUp(GroupReport report, ReplicaId id) =>
+        report.Members.Any(member => member.Id == id && member.IsCaughtUp);
 
     private GroupReport Make(TimeSpan now)
     {
