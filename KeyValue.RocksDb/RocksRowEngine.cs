@@ -90,7 +90,14 @@ internal sealed class RocksRowEngine : IRowEngine
     public Task IngestAsync(IEngineFile file) => _writer.RunAsync(() =>
     {
         if (_status.Failure is { } earlier) throw earlier;
-        _batches.Ingest((RocksFile)file);
+        try
+        {
+            _batches.Ingest((RocksFile)file);
+        }
+        catch (IOException) when (Volatile.Read(ref _closing) is not null)
+        {
+            throw _database.Closed();
+        }
         _reclaimer.NoteWrite();
         return true;
     });

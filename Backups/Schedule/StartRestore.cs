@@ -9,8 +9,11 @@ namespace Orleans.Raft.Backups;
 /// <param name="client">Must reach the store although the silo does not serve yet.</param>
 internal sealed class StartRestore(KvClient client, TimeProvider time)
 {
-    /// <summary>Whether the replicas read the backup themselves. That pays for rows on disk.</summary>
-    public bool UsesFills { get; init; }
+    /// <summary>
+    /// The settings that size the groups, if the replicas read the backup themselves. That pays for rows on disk. If null, the
+    /// rows pass through the log.
+    /// </summary>
+    public PlacementOptions? FillsBy { get; init; }
 
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
@@ -59,7 +62,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         long rows = 0;
         if (backup is not null)
         {
-            var restore = new ClusterRestore(client, backup) { Filler = UsesFills ? await MakeFillerAsync(token) : null };
+            var restore = new ClusterRestore(client, backup) { Filler = await MakeFillerAsync(token) };
             if (record.Backup is null)
             {
                 // The choice is recorded only after the check, so that a wrong key or time can still be corrected.
@@ -74,9 +77,10 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             : null;
     }
 
-    private async Task<GroupFiller> MakeFillerAsync(CancellationToken token) =>
-        new(client, until => BackupRecords.Restored.WriteAsync(client, new RestoredKeys(until), token))
+    private async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillsBy is null ? null
+        : new(client, until => BackupRecords.Restored.WriteAsync(client, new RestoredKeys(until), token))
         {
+            PartBytes = FillsBy.OnDisk().SplitBytes / 2,
             StoredUntil = (await BackupRecords.Restored.ReadAsync(client, token)).Record?.Until ?? [],
         };
 

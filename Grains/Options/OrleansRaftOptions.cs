@@ -120,7 +120,7 @@ public sealed class OrleansRaftOptions
     /// <summary>The silo's own long work, for its status.</summary>
     internal WorkMeters Work { get; } = new();
 
-    /// <summary>Reads the rows to restore from the backup with a given name; null if the host has no backups.</summary>
+    /// <summary>Reads the rows to restore from the backup with a given name; null without <c>RestoreFrom</c>.</summary>
     internal Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup { get; set; }
 
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>

@@ -15,10 +15,10 @@ internal static class BackupServices
         services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
-        services.AddOptions<OrleansRaftOptions>().Configure<IServiceProvider>((store, provider) =>
+        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
         {
             store.WhyHeldBack = SiloRestore.Reason;
-            store.ReadBackup = name => FillSource.ReadAsync(provider.GetRequiredService<BackupSettings>().OpenSource, name);
+            if (backups.RestoreFrom is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
     }
 

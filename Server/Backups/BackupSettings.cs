@@ -17,7 +17,6 @@ internal sealed record BackupSettings(
     /// <exception cref="BackupException">The file no longer holds a key.</exception>
     public BackupKey? ReadKey() => KeyFile is null ? null : BackupKey.Read(KeyFile);
 
-    /// <exception cref="BackupException">There is no source, or it cannot be opened.</exception>
-    public BackupSource OpenSource() =>
-        new(RestoreFrom ?? throw new BackupException("BadArgument", "this silo has no RestoreFrom"), ReadKey());
+    /// <summary>Opens <see cref="RestoreFrom"/>, which must be set.</summary>
+    public BackupSource OpenSource() => new(RestoreFrom!, ReadKey());
 }

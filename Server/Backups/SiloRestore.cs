@@ -144,7 +144,9 @@ internal sealed partial class SiloRestore(
     {
         var restore = new StartRestore(client, TimeProvider.System)
         {
-            UsesFills = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null,
+            FillsBy = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null
+                ? nodes.Options.Controller.Placement
+                : null,
         };
         try
         {

@@ -8,19 +8,13 @@ internal sealed class FillPlan(RangeMap groups, long partBytes)
     private Part? _last;
     private ReadOnlyMemory<byte> _lastKey;
 
-    /// <summary>The ranges and sums of all parts, in key order. Call it after the last row.</summary>
-    public IReadOnlyList<(KeyRange Range, RowSum Sum)> Parts
+    /// <summary>Ends the plan. The parts are in key order, and after the splits each group has one.</summary>
+    public (IReadOnlyList<Part> Parts, List<byte[]> SplitKeys) Finish()
     {
-        get
-        {
-            EndPart(endsGroup: true);
-            return [.. _parts.Select(part => (new KeyRange(part.Start, part.End), part.Sum))];
-        }
+        EndPart(endsGroup: true);
+        return (_parts, [.. _parts.Zip(_parts.Skip(1)).Where(two => two.First.Group == two.Second.Group)
+            .Select(two => two.Second.Start)]);
     }
-
-    /// <summary>The keys at which groups must be split, so that each has one part.</summary>
-    public IEnumerable<byte[]> SplitKeys =>
-        _parts.Zip(_parts.Skip(1)).Where(two => two.First.Group == two.Second.Group).Select(two => two.Second.Start);
 
     /// <summary>Counts the backup's next row.</summary>
     public void Add(in BackupRow row)
@@ -29,7 +23,7 @@ internal sealed class FillPlan(RangeMap groups, long partBytes)
         if (_last is not null && !_last.Group.Contains(key)) EndPart(endsGroup: true);
         // The rows of one key in several column families must stay together.
         else if (_last?.Sum.Bytes >= partBytes && !key.SequenceEqual(_lastKey.Span)) EndPart(endsGroup: false);
-        _last ??= new Part(groups.Find(key), key.ToArray());
+        _last ??= new Part(groups.Find(key), key.ToArray(), row.Family);
         _last.Sum += RowSum.Of(row);
         _lastKey = row.Key;
     }
@@ -43,8 +37,11 @@ internal sealed class FillPlan(RangeMap groups, long partBytes)
         else _parts.Add(part);
     }
 
-    private sealed class Part(GroupDescriptor group, byte[] start)
+    /// <param name="start">With the family, it names the part's first row.</param>
+    internal sealed class Part(GroupDescriptor group, byte[] start, ColumnFamily family)
     {
+        public ColumnFamily Family => family;
+
         public GroupDescriptor Group => group;
 
         public byte[] Start => start;

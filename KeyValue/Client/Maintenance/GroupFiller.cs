@@ -9,8 +9,8 @@ internal sealed class GroupFiller(KvClient client, Func<byte[], Task> noteStored
 {
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>The size that groups on disk have after a split, with the default settings.</summary>
-    public long PartBytes { get; init; } = new PlacementOptions().OnDisk().SplitBytes / 2;
+    /// <summary>The size that groups have after a split.</summary>
+    public required long PartBytes { get; init; }
 
     /// <summary>All rows below this key are durable, perhaps from an earlier attempt.</summary>
     public byte[] StoredUntil { get; set; } = [];
@@ -20,22 +20,28 @@ internal sealed class GroupFiller(KvClient client, Func<byte[], Task> noteStored
     public async Task<bool> TryRunAsync(
         FillPlan plan, string backup, long baseVersion, Action<long> progress, CancellationToken token)
     {
-        IReadOnlyList<(KeyRange Range, RowSum Sum)> parts = plan.Parts;
-        await new RestoreSplits(client, [.. plan.SplitKeys]).RunAsync(token);
+        (IReadOnlyList<FillPlan.Part> parts, List<byte[]> splitKeys) = plan.Finish();
+        await new RestoreSplits(client, splitKeys).RunAsync(token);
         long done = 0;
-        foreach ((KeyRange range, RowSum sum) in parts)
+        foreach (FillPlan.Part part in parts)
         {
-            if (range.End.Span.SequenceCompareTo(StoredUntil) > 0)
+            if (!await IsStoredAsync(part, token))
             {
-                FillStatus status =
-                    await FillAsync(new RowFill(baseVersion, range, backup, sum), rows => progress(done + rows), token);
+                var fill = new RowFill(baseVersion, new KeyRange(part.Start, part.End), backup, part.Sum);
+                FillStatus status = await FillAsync(fill, rows => progress(done + rows), token);
+                // If another silo has ended the restore, nothing is left to do.
                 if (status != FillStatus.Stored) return status == FillStatus.Ended;
-                await noteStored(StoredUntil = range.End.ToArray());
+                await noteStored(StoredUntil = part.End);
             }
-            done += sum.Rows;
+            done += part.Sum.Rows;
         }
         return true;
     }
+
+    /// <summary>It looks for the first row too, because recovering a group from a minority can undo its fill.</summary>
+    private async Task<bool> IsStoredAsync(FillPlan.Part part, CancellationToken token) =>
+        part.End.AsSpan().SequenceCompareTo(StoredUntil) <= 0
+        && await client.GetAsync(part.Start, new ReadOptions(part.Family), token) is not null;
 
     private async Task<FillStatus> FillAsync(RowFill fill, Action<long> progress, CancellationToken token)
     {

@@ -20,6 +20,8 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
         {
             foreach (LogEntry entry in capture.Entries)
             {
+                // Without the rows of its backup, the replica counts as one whose log ends here.
+                if (RowFill.Of(entry) is { } fill && state.FindRefusal(fill) is null) break;
                 using GroupStateSnapshot? splitOff = state.Apply(entry, answers: null);
                 if (splitOff is null) continue;
                 ReplicaId id = splitOff.Descriptor.Replicas.FirstOrDefault(r => r.Node == replica.Host.Name).Id;

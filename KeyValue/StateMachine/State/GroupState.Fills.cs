@@ -41,8 +41,7 @@ public sealed partial class GroupState
             Answer(refusal!.Value, answers, answersStart: 0);
             return new EntryEffects(1);
         }
-        Invariant.Require(FilledRows is not null,
-            $"{Descriptor.Group} lacks the rows of the backup {fill.Backup}; set RestoreFrom, and let the restore end.");
+        Invariant.Require(FilledRows is not null, $"{Descriptor.Group}: cannot apply a fill whose rows were not built");
         ReplaceRows(FilledRows);
         FilledRows = null;
         Raise(Level, (ulong)fill.BaseVersion);

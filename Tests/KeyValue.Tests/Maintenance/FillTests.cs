@@ -159,13 +159,63 @@ public sealed class FillTests
     }
 
     [Fact]
-    public void A_restore_resumes_after_the_parts_that_are_stored()
+    public void A_restore_resumes_after_the_parts_that_are_stored_and_still_there()
     {
         Start();
-        _storedUntil = Bytes.Of("B");
+        KvClient client = _cluster.CreateClient();
+        _cluster.Put(client, "A10", "stands for the first part");
+        _storedUntil = Bytes.Of("~");
         Restore();
-        Assert.Null(_cluster.Get(_cluster.CreateClient(), "A10"));
-        Assert.NotNull(_cluster.Get(_cluster.CreateClient(), "m10"));
+        Assert.Null(_cluster.Get(client, "A11"));
+        Assert.NotNull(_cluster.Get(client, "m11"));
+    }
+
+    [Fact]
+    public void A_leader_that_lacks_the_backup_hands_over_to_the_only_voter_with_the_rows()
+    {
+        Start();
+        (NodeName lost, NodeName holder, NodeName late) = (_cluster.Leader(), _cluster.Followers()[0], _cluster.Followers()[1]);
+        _cluster.CrashNode(late);
+        Restore();
+        _backups.CopyOf = (_, _) => null;
+        _cluster.CrashNode(lost);
+        _cluster.StartNode(late);
+        _cluster.RunFor(Seconds(10));
+        Term term = _cluster.ReplicaOn(holder).Status.Term;
+        _cluster.Run(() => _cluster.ReplicaOn(holder).TransferLeadershipAsync(late));
+        _cluster.RunFor(Seconds(2));
+        Assert.True(_cluster.ReplicaOn(holder).Status.Term > term);
+        Assert.NotNull(_cluster.Get(_cluster.CreateClient(), "A10"));
+    }
+
+    [Fact]
+    public void A_follower_that_misses_a_split_and_a_fill_gets_the_checkpoint_from_before_them()
+    {
+        Start();
+        (NodeName leader, NodeName other, NodeName behind) = (_cluster.Leader(), _cluster.Followers()[0], _cluster.Followers()[1]);
+        _cluster.CrashNode(behind);
+        _cluster.Put(_cluster.CreateClient(), "A10", "x");
+        _cluster.Run(() => _cluster.ReplicaOn(leader).AskAsync<bool>(replica => replica.Snapshots.Taking.TryTake()));
+        _cluster.RunFor(Seconds(1));
+        _cluster.Run(() => _cluster.ReplicaOn(leader).AskAsync<bool>(replica =>
+        {
+            replica.Core.Compact(replica.Storage.Snapshot!.Last.Index);
+            return true;
+        }));
+        // The new group elects nobody, so it keeps its parent from taking a checkpoint.
+        _cluster.Network.Filter = (_, _, frame) => !Replication.LeadershipTests.Carries<PreVote>(frame)
+            && !Replication.LeadershipTests.Carries<RequestVote>(frame);
+        Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, "B", new(4)).Status);
+        BackupRow row = Rows[1];
+        var fill = new RowFill(1000, KeyRange.Of(row.Key), _backups.Add(new ListedBackup("first", [row])).Name, RowSum.Of(row));
+        _cluster.Execute(_cluster.ReplicaOn(leader), new GroupRequest(RequestKind.Maintain, fill.Encode()));
+        _cluster.RunFor(Seconds(2));
+        _cluster.StartNode(behind);
+        _cluster.RunFor(Seconds(3));
+        Assert.All([leader, other], node => Assert.Null(_cluster.ReplicaOn(node).StopReason));
+        _cluster.Network.Filter = null;
+        _cluster.RunFor(Seconds(10));
+        Assert.NotNull(_cluster.Get(_cluster.CreateClient(), "A11"));
     }
 
     [Theory]

@@ -9,7 +9,10 @@ namespace Orleans.Raft.KeyValue;
 /// </param>
 internal sealed class BackupFeed(Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>> open)
 {
-    /// <summary>The backup is closed if no further range is asked for.</summary>
+    /// <summary>
+    /// The backup is closed if no further range is asked for within this time, plus twice as long as it has been open. The
+    /// restore may wait that long for a restarted node, which reads the backup from its start.
+    /// </summary>
     private static readonly TimeSpan KeptOpen = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
@@ -29,14 +32,14 @@ internal sealed class BackupFeed(Func<string, IAsyncEnumerable<ArraySegment<Back
         {
             if (_place is { } kept && (kept.Backup != fill.Backup || kept.Passed.Span.SequenceCompareTo(fill.Range.Start.Span) > 0))
                 await CloseAsync();
-            _place ??= new Place(fill.Backup, open(fill.Backup).GetAsyncEnumerator());
+            _place ??= new Place(fill.Backup, open(fill.Backup).GetAsyncEnumerator(), time.GetTimestamp());
             keepsPlace = await _place.ReadAsync(fill.Range, take);
         }
         finally
         {
-            long turn = Volatile.Read(ref _turns);
+            if (keepsPlace)
+                _ = CloseIfUnusedAsync(Volatile.Read(ref _turns), KeptOpen + (2 * time.GetElapsedTime(_place!.OpenedAt)), time);
             await EndTurnAsync(closes: !keepsPlace);
-            if (keepsPlace) _ = CloseIfUnusedAsync(turn, time);
         }
     }
 
@@ -73,9 +76,9 @@ internal sealed class BackupFeed(Func<string, IAsyncEnumerable<ArraySegment<Back
         }
     }
 
-    private async Task CloseIfUnusedAsync(long turn, TimeProvider time)
+    private async Task CloseIfUnusedAsync(long turn, TimeSpan wait, TimeProvider time)
     {
-        await Task.Delay(KeptOpen, time);
+        await Task.Delay(wait, time);
         lock (_lock)
         {
             if (_isBusy || _turns != turn) return;
@@ -86,7 +89,7 @@ internal sealed class BackupFeed(Func<string, IAsyncEnumerable<ArraySegment<Back
 
     private ValueTask CloseAsync() => Interlocked.Exchange(ref _place, null)?.Pages.DisposeAsync() ?? default;
 
-    private sealed record Place(string Backup, IAsyncEnumerator<ArraySegment<BackupRow>> Pages)
+    private sealed record Place(string Backup, IAsyncEnumerator<ArraySegment<BackupRow>> Pages, long OpenedAt)
     {
         private ArraySegment<BackupRow> _unread = ArraySegment<BackupRow>.Empty;
 

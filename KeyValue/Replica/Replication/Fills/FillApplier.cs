@@ -4,9 +4,9 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Holds a committed fill back until the replica has built its rows. If that fails, it tries again. If it cannot read the
-/// backup although a majority has stored the rows, it gives up, and the group replaces the replica. Used only within the
-/// replica's turn.
+/// Holds a committed fill back until the replica has built its rows, and the entries after it until a snapshot covers
+/// them. If a build fails, it tries again. If it cannot read the backup although a majority has stored the rows, it gives
+/// up, and the group replaces the replica. Used only within the replica's turn.
 /// </summary>
 internal sealed class FillApplier(Replica replica, MemberSnapshots members)
 {
@@ -16,7 +16,13 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     private bool _awaitsRetry;
     private bool _lacksBackup;
 
-    public bool HoldsEntries => _build is not null || _awaitsRetry;
+    /// <summary>The last fill that the state has taken; zero if there is none.</summary>
+    public LogIndex LastApplied { get; set; }
+
+    /// <summary>Whether the state has rows from a backup that no snapshot covers yet.</summary>
+    public bool NeedsSnapshot => LastApplied > LogIndex.Zero && members.Own < LastApplied;
+
+    public bool HoldsEntries => _build is not null || _awaitsRetry || NeedsSnapshot;
 
     /// <summary>Whether it has ever held entries back. The last of them may still wait for the end of this turn.</summary>
     public bool HasHeldEntries { get; private set; }
@@ -39,6 +45,8 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
             if (i > 0) return entries[..i];
             if (replica.State.FilledRows is not null || replica.State.FindRefusal(fill) is not null) return entries[..1];
             HasHeldEntries = true;
+            // After a split, followers may need the last checkpoint, and no new one can be taken. New rows would hide it.
+            if (replica.Snapshots.SplitOff.NeedAppliedEntries()) return default;
             _ = BuildAsync(_build = new FillBuild(replica, fill), fill, all[0].Id);
             return default;
         }
@@ -46,10 +54,21 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     }
 
     /// <summary>Called when a member has told which snapshot it has.</summary>
-    public void GiveUpIfOthersHaveRows()
+    public void OnMemberHeard()
     {
-        if (Problem is { } problem && _awaitsRetry && _lacksBackup && members.HasMajority(_trouble.Last.Index))
+        if (Problem is not { } problem || !_awaitsRetry) return;
+        // As damage of the engine, so that DamageReports asks for the replacement.
+        if (_lacksBackup && members.HasMajority(_trouble.Last.Index))
             throw new CorruptionException(DiskEngine.Folder, 0, $"{problem}. Its group replaces this replica.");
+        if (replica.Core is { Role: Role.Leader, IsTransferringLeadership: false }
+            && members.FindVoterWith(_trouble.Last.Index) is { } heir)
+            replica.Core.TransferLeadership(heir, replica.Now);
+    }
+
+    /// <summary>Called at each tick. A leader must not wait for its next try to hear of a voter that has the rows.</summary>
+    public void Tick()
+    {
+        if (_awaitsRetry && replica.Core.Role == Role.Leader) members.Ask();
     }
 
     public void Stop() => _retry.Cancel();
@@ -59,7 +78,7 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
         try
         {
             IRows rows = await build.RunAsync();
-            replica.Post(new ContinuationInput(_ => OnBuilt(rows), evenIfStopped: true));
+            replica.Post(new ContinuationInput(_ => OnBuilt(rows, entry), evenIfStopped: true));
         }
 #pragma warning disable CA1031 // The source of backups can throw anything, and may work the next time.
         catch (Exception failure)
@@ -73,12 +92,19 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
         }
     }
 
-    private void OnBuilt(IRows rows)
+    private void OnBuilt(IRows rows, EntryId entry)
     {
         _build = null;
         _trouble.Forget();
-        if (replica.StopReason is null) replica.State.FilledRows = rows;
-        else rows.Dispose();
+        if (replica.StopReason is not null)
+        {
+            rows.Dispose();
+            return;
+        }
+        replica.State.FilledRows = rows;
+        // No snapshot is installed while committed entries wait; see SplitOffReplicas.NeedThisLog.
+        Invariant.Require(replica.State.LastApplied.Index.Next() == entry.Index,
+            $"{replica.Group}: the state has changed while the rows of {entry} were built");
     }
 
     private void OnFailed(RowFill fill, EntryId entry, Exception failure)

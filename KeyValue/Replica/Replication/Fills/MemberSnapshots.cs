@@ -14,7 +14,7 @@ internal sealed class MemberSnapshots(Replica replica)
     // A snapshot is only ever replaced by a later one, so an old answer stays true.
     private readonly Dictionary<ReplicaId, (LogIndex Index, TimeSpan? UnansweredSince)> _heard = [];
 
-    private LogIndex Own => replica.Storage.Snapshot?.Last.Index ?? LogIndex.Zero;
+    public LogIndex Own => replica.Storage.Snapshot?.Last.Index ?? LogIndex.Zero;
 
     private IReadOnlyList<Member> Voters => replica.Core.Configuration.Voters;
 
@@ -28,14 +28,20 @@ internal sealed class MemberSnapshots(Replica replica)
         }
     }
 
-    public void OnMessage(ReplicaId from, SnapshotIndex message)
+    /// <param name="answers">False if nobody should wait for this replica.</param>
+    public void OnMessage(ReplicaId from, SnapshotIndex message, bool answers)
     {
-        _heard[from] = (LogIndex.Max(IndexOf(from), message.Index), null);
-        if (!message.IsReply) replica.Send(from, new SnapshotIndex(replica.Core.Term, Own, IsReply: true));
+        (LogIndex known, TimeSpan? since) = _heard.GetValueOrDefault(from);
+        _heard[from] = (LogIndex.Max(known, message.Index), message.IsReply ? null : since);
+        if (answers && !message.IsReply) replica.Send(from, new SnapshotIndex(replica.Core.Term, Own, IsReply: true));
     }
 
     public bool HasMajority(LogIndex index) =>
         !replica.Core.Configuration.IsJoint && 2 * Voters.Count(voter => IndexOf(voter.Id) >= index) > Voters.Count;
+
+    public ReplicaId? FindVoterWith(LogIndex index) => Voters
+        .Where(voter => IndexOf(voter.Id) >= index && !replica.Host.Liveness.IsSuspected(voter.Node))
+        .Select(voter => (ReplicaId?)voter.Id).FirstOrDefault();
 
     /// <summary>Whether a voter that answers has no snapshot up to an entry yet.</summary>
     public bool IsAnyBehind(LogIndex index) => Voters.Any(voter => IndexOf(voter.Id) < index

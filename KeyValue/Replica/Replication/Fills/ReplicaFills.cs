@@ -24,15 +24,12 @@ internal sealed class ReplicaFills
 
     public FillApplier Applier { get; }
 
-    /// <summary>Whether the state has rows from a backup that no snapshot covers yet.</summary>
-    public bool NeedsSnapshot => _applied is [.., var last] && !(_replica.Storage.Snapshot?.Last.Index >= last.Index);
-
-    public void NoteApplied(RowFill fill, LogIndex index) => _applied.Add((fill.Encode(), index));
+    public void NoteApplied(RowFill fill, LogIndex index) => _applied.Add((fill.Encode(), Applier.LastApplied = index));
 
     public void OnMessage(ReplicaId from, SnapshotIndex message)
     {
-        _members.OnMessage(from, message);
-        Applier.GiveUpIfOthersHaveRows();
+        _members.OnMessage(from, message, answers: Applier.Problem is null);
+        Applier.OnMemberHeard();
     }
 
     /// <summary>For a leader: begins a fill, or says how far it has come.</summary>
@@ -48,8 +45,9 @@ internal sealed class ReplicaFills
             bool isTrusted = _replica.Faults.Has(FaultPoint.FillEndsBeforeSnapshots);
             return new FillAnswer(isStored || isTrusted ? FillStatus.Stored : FillStatus.Running, fill.Sum.Rows);
         }
-        // An earlier leader may have proposed it.
-        if (!_proposal.IsCompleted || Applier.HoldsEntries || state.LastApplied.Term != _replica.Core.Term)
+        // An earlier leader may have proposed it. And a fill cannot be taken back, so only a node that restores proposes one.
+        if (!_proposal.IsCompleted || Applier.HoldsEntries || state.LastApplied.Term != _replica.Core.Term
+            || _replica.Host.Backups is null)
             return new FillAnswer(FillStatus.Running, Applier.Rows);
         switch (state.FindRefusal(fill))
         {

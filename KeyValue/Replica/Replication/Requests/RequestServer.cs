@@ -93,9 +93,8 @@ internal sealed class RequestServer(
         var request = new RequestInput(new GroupRequest(RequestKind.Write, batch.ToArray()), isOwn: true);
         inbox.Admit(request.Request);
         // A split or merge hands deadlines to another group relative to the logged time, so that time must be current.
-        // A merge step needs the time at any level, because a takeover can bring the group's first deadlines.
+        // A merge step needs the time at any level, because a takeover can bring the group's first deadlines. So can a fill.
         bool isMergeStep = Operation.IsMergeStep(Operation.KindOf(operation));
-        // So can a fill.
         bool needsTime = isMergeStep || Operation.KindOf(operation) == OperationKind.Fill
             || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())

@@ -126,7 +126,7 @@ internal sealed class SnapshotTaking
         }
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
         _peakStateBytes = Math.Max(_peakStateBytes, _replica.State.SnapshotBytes);
-        if (IsSplitOff || _replica.Maintenance.Fills.NeedsSnapshot || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots))
+        if (IsSplitOff || _replica.Maintenance.Fills.Applier.NeedsSnapshot || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots))
             TryTake();
     }
 

@@ -109,6 +109,7 @@ public sealed partial class Replica
         _campaigns.Tick(Core, Now);
         _changes.Tick();
         Maintenance.Digests.Tick();
+        Maintenance.Fills.Applier.Tick();
         _duties.Tick();
         Silence.OfferSilence();
     }
