@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Reflection;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -12,8 +13,8 @@ namespace Orleans.Raft.Testing;
 /// </summary>
 file static class SuiteProgram
 {
-    /// <summary>A suite that takes longer has failed, and names the tests that are still running.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(55);
+    /// <summary>A suite in which no test ends for this long has failed, and names the tests that are still running.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
 
     private static void Main(string[] arguments)
     {
@@ -22,9 +23,16 @@ file static class SuiteProgram
         var options = new Options();
         // Otherwise xunit serializes every row of every theory, which only editors need.
         options.SetValue("xunit.discovery.PreEnumerateTheories", (bool?)false);
+        if (int.TryParse(Environment.GetEnvironmentVariable("ORLEANS_RAFT_TESTS_AT_ONCE"), out int atOnce))
+            options.SetValue("xunit.execution.MaxParallelThreads", (int?)atOnce);
         using var framework = new XunitTestFramework(report);
         framework.GetExecutor(Assembly.GetExecutingAssembly().GetName()).RunAll(report, options, options);
-        if (!report.Ended.Wait(Limit)) report.FailRunningTests($"The suite has not ended after {Limit}.");
+        while (!report.Ended.Wait(TimeSpan.FromMinutes(1)))
+        {
+            if (Stopwatch.GetElapsedTime(report.LastTestEndedAt) < Limit) continue;
+            report.FailRunningTests($"No test has ended for {Limit}.");
+            break;
+        }
         Console.WriteLine("The suite has ended.");
         // A thread that a failed test has left behind must not keep the process alive.
         Environment.Exit(report.HasFailed ? 1 : 0);
@@ -55,6 +63,8 @@ file sealed class Report : Xunit.LongLivedMarshalByRefObject, IMessageSink
 
     public bool HasFailed { get; private set; }
 
+    public long LastTestEndedAt { get; private set; } = Stopwatch.GetTimestamp();
+
     public bool OnMessage(IMessageSinkMessage message)
     {
         switch (message)
@@ -64,6 +74,7 @@ file sealed class Report : Xunit.LongLivedMarshalByRefObject, IMessageSink
                 break;
             case ITestFinished finished:
                 _running.TryRemove(finished.Test, out _);
+                LastTestEndedAt = Stopwatch.GetTimestamp();
                 break;
             case ITestPassed passed:
                 Pass(passed);

@@ -10,7 +10,8 @@ public sealed class SiloCluster : IDisposable
 
     private const int MostSilos = 8;
 
-    private static readonly TimeSpan ReadyDeadline = TimeSpan.FromMinutes(3);
+    /// <summary>Only ends a hang. On a busy machine, a start can take minutes.</summary>
+    private static readonly TimeSpan ReadyDeadline = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
     private readonly string _directory;
