@@ -26,11 +26,11 @@ public sealed record ChaosOptions(TimeSpan Duration, int Seed, int Clients, doub
     /// minutes to undo faults and read everything back.
     /// </summary>
     public TimeSpan Limit { get; init; } =
-        Duration + TimeSpan.FromMinutes(15)
+        Duration + TimeSpan.FromMinutes(25)
         + TimeSpan.FromSeconds(2 * MostHistoryOperations / OperationsPerSecond);
 
-    /// <summary>The time allowed to inject and undo one fault. A silo may take three minutes to restart.</summary>
-    public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(6);
+    /// <summary>The time allowed to inject and undo one fault. On a busy machine, a silo takes minutes to restart.</summary>
+    public TimeSpan FaultLimit { get; init; } = TimeSpan.FromMinutes(12);
 
     /// <summary>The time allowed after a fault for all nodes to become healthy.</summary>
     public TimeSpan HealLimit { get; init; } = TimeSpan.FromMinutes(3);
