@@ -63,19 +63,19 @@ public static class OrleansRaftMigrationExtensions
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
-        services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name));
         if (direction == MoveDirection.In) services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
-        WrapStorage(services, name);
+        ServiceDescriptor? states = WrapStorage(services, name), reminders = name == Default ? WrapReminders(services) : null;
+        services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name, services, states, reminders));
         if (name != Default) return builder;
-        WrapReminders(services);
         return builder.ConfigureServices(
             all => all.AddSingleton(provider => provider.GetRequiredKeyedService<GrainStateMove>(name)));
     }
 
-    private static void WrapStorage(IServiceCollection services, string name)
+    /// <returns>The new registration, or null if there is no such storage.</returns>
+    private static ServiceDescriptor? WrapStorage(IServiceCollection services, string name)
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainStorage)
-            && name.Equals(service.ServiceKey)) is not { } other) return;
+            && name.Equals(service.ServiceKey)) is not { } other) return null;
         services.AddSingleton<IArrivingStates>(provider => provider.GetRequiredKeyedService<MoveStages>(name));
         services.AddStateStore(name, configure: null);
         // A cleared state keeps a row, whatever the application sets, so that reads do not fall through to its old value.
@@ -87,12 +87,14 @@ public static class OrleansRaftMigrationExtensions
                 ?? ActivatorUtilities.CreateInstance(provider, other.KeyedImplementationType!));
             return storage is RaftGrainStorage ? storage : new MovingGrainStorage(provider, name, storage);
         });
+        return services[^1];
     }
 
-    private static void WrapReminders(IServiceCollection services)
+    /// <returns>The new registration, or null if there is no reminder table.</returns>
+    private static ServiceDescriptor? WrapReminders(IServiceCollection services)
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService)
-            is not { } other) return;
+            is not { } other) return null;
         services.AddSingleton(provider =>
         {
             var table = (IReminderTable)(other.ImplementationInstance ?? other.ImplementationFactory?.Invoke(provider)
@@ -101,5 +103,6 @@ public static class OrleansRaftMigrationExtensions
                 ? table
                 : new MovingReminderTable(provider, provider.GetRequiredKeyedService<MoveStages>(Default), table);
         });
+        return services[^1];
     }
 }

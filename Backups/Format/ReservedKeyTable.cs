@@ -17,6 +17,7 @@ internal static class ReservedKeyTable
         ("indexes/", Owner.Application), // With the aliases of classes.
         ("deadlines/", Owner.Application),
         ("moves/", Owner.Application),
+        ("waived/", Owner.Application),
         ("transactional/", Owner.Application),
         ("reminders/", Owner.Application),
         ("cache/", Owner.Application),

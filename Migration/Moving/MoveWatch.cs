@@ -6,22 +6,38 @@ using Orleans.Raft.Server;
 namespace Orleans.Raft.Migration;
 
 /// <summary>Shows other silos, in the manifest, that this one takes part in the move of a grain storage.</summary>
-internal sealed class MoveManifest(string name) : IGrainPropertiesProvider
+/// <param name="states">The move's registration, which a later one may replace. Null if there is nothing to move.</param>
+/// <param name="reminders">Likewise.</param>
+internal sealed class MoveManifest(string name, IServiceCollection registered, ServiceDescriptor? states,
+    ServiceDescriptor? reminders) : IGrainPropertiesProvider
 {
-    public static bool TakesPart(GrainManifest manifest, string name) =>
-        StoreManifest.PropertyOf(manifest, PropertyOf(name)) is not null;
+    private const string Both = "1", OnlyStates = "states", OnlyReminders = "reminders";
+
+    /// <param name="move">If given, the silo must move everything that this move has.</param>
+    public static bool TakesPart(GrainManifest manifest, string name, FoundMove? move) =>
+        StoreManifest.PropertyOf(manifest, PropertyOf(name)) switch
+        {
+            null => false,
+            OnlyStates => move is not { HasReminders: true },
+            OnlyReminders => move is not { HasStates: true },
+            _ => true,
+        };
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
-        if (grainClass.FullName == StoreManifest.Carrier) properties[PropertyOf(name)] = "1";
+        if (grainClass.FullName != StoreManifest.Carrier) return;
+        properties[PropertyOf(name)] = !IsInUse(reminders) ? OnlyStates : IsInUse(states) ? Both : OnlyReminders;
     }
 
     private static string PropertyOf(string name) => $"orleans-raft-move/{name}";
+
+    private bool IsInUse(ServiceDescriptor? move) => move is not null
+        && registered.Last(its => its.ServiceType == move.ServiceType && Equals(its.ServiceKey, move.ServiceKey)) == move;
 }
 
 /// <summary>
-/// Notes the silos that run without a move that has begun. A silo that has the store refuses that by itself, but one
-/// without the store, or of 0.3.0, writes to the other provider.
+/// Notes the silos that run without a move that has begun, or without its states or its reminders. A silo that has the store
+/// refuses to start like that, but one that ran before, lacks the store, or is of 0.3.0 writes to the other provider.
 /// </summary>
 internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"watch-{name}", TimeSpan.FromSeconds(1))
 {
@@ -35,20 +51,20 @@ internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"
     public static async Task<bool> NoteOutsidersAsync(IServiceProvider services, string name, CancellationToken token)
     {
         var stages = services.GetRequiredKeyedService<MoveStages>(name);
-        if (Find() is [] || await stages.ReadAsync(token) != MoveStage.Moving
+        if (await stages.ReadAsync(token) != MoveStage.Moving) return false;
+        // The silos are listed after the stage was read, because one that has left before the move began does no harm.
+        if (Find(await stages.Rows.FindAsync(token)) is not [_, ..] silos
             || await stages.Rows.HasAsync(stages.Keys.Partial, token)) return false;
-        // A silo that was found before the stage was read may have left before the move began.
-        if (Find() is not [_, ..] silos) return false;
         await stages.Rows.NoteOutsidersAsync(string.Join(", ", silos), token);
         return true;
 
-        string[] Find()
+        string[] Find(FoundMove? move)
         {
             ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
             return [.. services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
                 .Where(silo => silo.Status != SiloStatus.Dead
                     && cluster.Silos.TryGetValue(silo.SiloAddress, out GrainManifest? manifest)
-                    && !MoveManifest.TakesPart(manifest, name))
+                    && !MoveManifest.TakesPart(manifest, name, move))
                 .Select(silo => silo.Name).Order(StringComparer.Ordinal)];
         }
     }

@@ -39,7 +39,8 @@ internal sealed class SiloStates(
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
-    public UnfinishedMoves Moves => field ??= new(this, services.GetService<OtherProviders>(), OtherProviders.NewGuard(services));
+    public UnfinishedMoves Moves => field ??= new(
+        this, services.GetService<OtherProviders>(), services.GetService<OtherProviderGuard>(), OtherProviders.NewGuard(services));
 
     private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 

@@ -8,7 +8,8 @@ namespace Orleans.Raft.Server;
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
 /// <param name="others">Null if the application has registered a store of its own.</param>
-internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others, MoveGuard guard)
+/// <param name="silo">Null likewise.</param>
+internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others, OtherProviderGuard? silo, MoveGuard guard)
 {
     private readonly ConcurrentDictionary<string, bool> _finished = [];
     private readonly ConcurrentDictionary<string, bool> _readable = [];
@@ -26,6 +27,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others,
                 + $"have not moved. Start the silos with that provider and MoveIntoOrleansRaft(\"{storage}\"). "
                 + OtherProviders.HowToBeginEmpty(storage));
         }
+        if (silo is not null) await silo.RequireAcceptedAsync(token);
         _readable[storage] = true;
     }
 

@@ -39,6 +39,15 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         }
     }
 
+    /// <summary>Keeps a grain that activates before the start's check from using the store.</summary>
+    /// <exception cref="InvalidOperationException">The silo is refused, and is about to stop.</exception>
+    public async ValueTask RequireAcceptedAsync(CancellationToken token)
+    {
+        if (_isChecked) return;
+        if (IsNeeded && await FindRefusalAsync(token) is { } refusal) throw new InvalidOperationException(refusal);
+        _isChecked = true;
+    }
+
     public override async Task RunAsync(CancellationToken token)
     {
         if (services.GetRequiredService<LateFormation>().IsAwaited) throw new JobWaitsException("The store has not formed yet.");

@@ -1,6 +1,7 @@
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Serialization;
+using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Server;
@@ -64,7 +65,7 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
     {
         StoredRecord stored = await owner.LoadAsync(CancellationToken.None);
         if (stored.Value is null)
-            await moved.RequireNoneAsync(state, "AddOrleansRaftTransactionalStateStorage", CancellationToken.None);
+            await moved.RequireNoneAsync(state, "AddOrleansRaftTransactionalStateStorage", IsTransactionalAsync, default);
         StateTelemetry.NoteSize(StateTelemetry.Read, state, stored.Value);
         _record = stored.Value is { } bytes
             ? serializer.Deserialize<TransactionalRecord>(bytes) ?? throw RowFormat.Unreadable(key)
@@ -75,6 +76,21 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
         return new TransactionalStorageLoadResponse<TState>(_version.ETag,
             _record.Committed is { } committed ? (await UnpackAsync(committed)).State : new TState(),
             _record.Committed?.SequenceId ?? 0, _record.Metadata, pending);
+    }
+
+    /// <summary>Whether Orleans has written a grain storage's value as a transactional state.</summary>
+    private static async ValueTask<bool> IsTransactionalAsync(ReadOnlyMemory<byte> value, OrleansRaftStateOptions storage)
+    {
+        try
+        {
+            return await storage.DeserializeAsync<TransactionalStateRecord<TState>>(value, default)
+                is { CommittedSequenceId: > 0 } or { PendingStates.Count: > 0 };
+        }
+        catch (Exception)
+        {
+            // Each serializer has its own way to say that a value is of another class.
+            return false;
+        }
     }
 
     private async Task<string> StoreAsync(string? expectedETag, TransactionalStateMetaData metadata,

@@ -93,16 +93,16 @@ internal sealed class MoveGuard(RecordStore records, string service, string[] be
             await records.Store.PutAsync(key, Present, cancellationToken: token);
     }
 
-    /// <summary>Whether the store's provider for transactional states or events must refuse a state that has moved into
+    /// <summary>Whether the store's provider for transactional states or events must refuse a state that lies in
     /// the grain storage.</summary>
     public async Task<bool> ProtectsAsync(string storage, string provider, CancellationToken token) =>
-        !IsWaived(storage, provider) && await HasProtectedStatesAsync(storage, provider, token);
+        !IsWaived(storage, provider) && !await HasWaiverAsync(storage, provider, token);
 
     /// <summary>Makes it last that <c>BeginEmpty</c> has ended <see cref="ProtectsAsync"/>.</summary>
     /// <returns>Whether that decision is new.</returns>
     public async Task<bool> RecordWaiverAsync(string storage, string provider, CancellationToken token)
     {
-        if (!IsWaived(storage, provider) || !await HasProtectedStatesAsync(storage, provider, token)) return false;
+        if (!IsWaived(storage, provider) || await HasWaiverAsync(storage, provider, token)) return false;
         await records.Store.PutAsync(WaiverKey(storage, provider), Present, cancellationToken: token);
         return true;
     }
@@ -111,11 +111,11 @@ internal sealed class MoveGuard(RecordStore records, string service, string[] be
 
     private bool IsWaived(string storage, string provider) => beginEmpty.Contains(storage) || beginEmpty.Contains(provider);
 
-    private byte[] WaiverKey(string storage, string provider) => MoveOf(storage).Keys.Of($"waived/{ProviderKeys.Part(provider)}");
+    private byte[] WaiverKey(string storage, string provider) => ProviderKeys.Encode(
+        $"{ProviderKeys.Root}waived/{ProviderKeys.Part(service)}/{ProviderKeys.Part(storage)}/{ProviderKeys.Part(provider)}");
 
-    private async Task<bool> HasProtectedStatesAsync(string storage, string provider, CancellationToken token) =>
-        await MoveOf(storage).FindAsync(token) is not null
-        && !await MoveOf(storage).HasAsync(WaiverKey(storage, provider), token);
+    private async Task<bool> HasWaiverAsync(string storage, string provider, CancellationToken token) =>
+        await records.Store.GetAsync(WaiverKey(storage, provider), default, token) is not null;
 
     private async Task<bool> LeavesBehindAsync(SiloProvider provider, CancellationToken token)
     {

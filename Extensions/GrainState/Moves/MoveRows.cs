@@ -116,7 +116,8 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     public async Task<string?> DescribeOutsidersAsync(CancellationToken token) =>
         await store.GetAsync(keys.Outsiders, default, token) is { } names
             ? $"These silos have run without the move, or are older than 0.4.0: {Encoding.UTF8.GetString(names.Span)}. "
-                + "They may have written to the old provider. Deploy the move there or stop them, and then copy again."
+                + "They may have written to the old provider. Deploy the move there or stop them, and then copy again. "
+                + "Once one silo has moved the reminders or the states, all must."
             : null;
 
     /// <summary>Says why <see cref="TryFinishAsync"/> has refused.</summary>

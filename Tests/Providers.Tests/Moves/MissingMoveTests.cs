@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
 using Orleans.TestingHost;
@@ -125,6 +126,24 @@ public sealed class MissingMoveTests
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
             () => cluster.DeployAsync(states + other.AddRemindersTo + move));
         Assert.Contains("has finished without them", $"{refusal}");
+    }
+
+    /// <summary>The row stands for a silo that moved the reminders too, and was rolled back before the move began.</summary>
+    [RedisFact]
+    public async Task A_move_that_has_reminders_does_not_finish_while_a_silo_moves_only_states()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        Action<ISiloBuilder> states = silo => other.AddTo(silo, "Default"), move = silo => silo.MoveIntoOrleansRaft();
+        await cluster.DeployAndRecordAsync(states + move + other.AddRemindersTo);
+        await OtherProviders.NewGuard(cluster.Silo).RecordMoveAsync(ElsewhereRow.Reminders, default);
+        Assert.False((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
+        Assert.Contains("Once one silo has moved the reminders or the states, all must.", refusal.Message);
+
+        await cluster.DeployAsync(states + other.AddRemindersTo + move);
+        Assert.True((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
+        await cluster.Move.FinishAsync();
     }
 
     [RedisFact]

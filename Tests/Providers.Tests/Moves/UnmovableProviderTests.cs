@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Journaling;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -85,6 +86,45 @@ public sealed class UnmovableProviderTests
         (int exitCode, Environment.ExitCode) = (Environment.ExitCode, 0);
         Assert.Equal((1, true), (exitCode, stopping.IsCancellationRequested));
         Assert.StartsWith("This silo stops. This silo would keep the transactional states", Assert.Single(log.Lines));
+    }
+
+    [Fact]
+    public async Task A_grain_that_activates_before_the_check_does_not_begin_empty_in_the_grain_storage()
+    {
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAndRecordAsync(silo => silo.UseTransactions());
+        await OtherProviders.NewGuard(cluster.Silo).RecordAsync([new("transactional:Default", ProviderUse.Other)], _ => { }, default);
+        var moves = new UnfinishedMoves(cluster.Silo.GetRequiredService<SiloStates>(), others: null,
+            ActivatorUtilities.CreateInstance<OtherProviderGuard>(cluster.Silo), OtherProviders.NewGuard(cluster.Silo));
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => moves.RequireReadableAsync("Default", default));
+        Assert.Contains("add 'transactional:Default'", refusal.Message);
+    }
+
+    [Fact]
+    public async Task The_providers_for_transactions_and_events_refuse_a_state_that_was_always_in_the_grain_storage()
+    {
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => silo.UseTransactions().AddStateStorageBasedLogConsistencyProviderAsDefault());
+        Assert.Equal("old", await Note("a").Append("old"));
+        await cluster.Grains.GetGrain<IMovedJournal>(1).Raise();
+        // An ordinary state may have the name of a transactional one.
+        await cluster.Silo.GetRequiredKeyedService<IGrainStorage>("Default")
+            .WriteStateAsync("kept", Note("b").GetGrainId(), new GrainState<TextNote>(new() { Text = "ordinary" }));
+
+        await cluster.DeployAsync(Own);
+        Assert.Contains("is in the grain storage 'Default'", $"{await Assert.ThrowsAnyAsync<Exception>(() => Note("a").Append("new"))}");
+        Assert.Contains("add 'events:Default'", await cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
+        Assert.Equal("new", await Note("b").Append("new"));
+
+        await cluster.DeployAndRecordAsync(Own + MovingCluster.BeginEmpty("transactional:Default"));
+        await cluster.DeployAsync(Own);
+        Assert.Equal("new", await Note("a").Append("new"));
+        Assert.Contains("add 'events:Default'", await cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
+
+        ITransactionalNote Note(string key) => cluster.Grains.GetGrain<ITransactionalNote>(key, typeof(TransactionalNote).FullName);
+
+        static void Own(ISiloBuilder silo) =>
+            silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault();
     }
 
     private static async Task HideAsync(string name)
