@@ -60,7 +60,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
             cluster.Silos.StartMissing();
             await cluster.Silos.ReadyAsync(cancellationToken);
             double ready = watch.Elapsed.TotalSeconds;
-            await cluster.ReadThroughVictimAsync(status!, cancellationToken);
+            await cluster.ReadThroughAsync(ScaleCluster.Victim, status!, cancellationToken);
             double serves = watch.Elapsed.TotalSeconds;
             await cluster.WaitForVictimAsync(status!, TimeSpan.FromMilliseconds(200), cancellationToken);
             ProcessUse use = ProcessUse.Of(cluster.Silos.ProcessIdOf(ScaleCluster.Victim));
@@ -73,9 +73,12 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
     /// <summary>Kills a silo, deletes its directory, and starts it again while the others serve.</summary>
     public async Task RefillAsync()
     {
+        // The elections that replace the killed leaders, and leaders that the controller moves, are not the refill's.
+        await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false), cancellationToken);
         ClusterStatus status = await cluster.Administration.GetStatusAsync(cancellationToken);
         cluster.Silos.Kill(ScaleCluster.Victim);
         Directory.Delete(cluster.VictimDirectory, recursive: true);
+        await cluster.ReadThroughAsync(silo: 0, status, cancellationToken);
         PageCache.Evict(cluster.DataDirectory);
         cluster.Silos.StartMissing();
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
@@ -86,6 +89,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         Console.WriteLine($"refill: {megabytes:N0} MB of keys and values in {meter.Seconds:0} s, "
             + $"{megabytes / meter.Seconds:0.0} MB/s; {Describe(load)}; {await meter.DescribeAsync(cancellationToken)}");
         await cluster.Silos.ReadyAsync(cancellationToken);
+        await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: true), cancellationToken);
     }
 
     /// <summary>Counts the failed calls, and quotes one.</summary>

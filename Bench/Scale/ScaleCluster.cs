@@ -55,11 +55,11 @@ internal sealed class ScaleCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads a row of every group through the victim's gateway alone.</summary>
-    public async Task ReadThroughVictimAsync(ClusterStatus status, CancellationToken cancellationToken)
+    /// <summary>Reads a row of every group through one silo's gateway alone.</summary>
+    public async Task ReadThroughAsync(int silo, ClusterStatus status, CancellationToken cancellationToken)
     {
         await using SiloClient client =
-            await SiloClient.ConnectAsync(Silos.Gateways.Split(',')[Victim], s_callTimeout, cancellationToken);
+            await SiloClient.ConnectAsync(Silos.Gateways.Split(',')[silo], s_callTimeout, cancellationToken);
         await Task.WhenAll(status.Groups.Select(group =>
             client.Silos.Store.GetAsync(KeyOf(group), cancellationToken: cancellationToken)));
     }
