@@ -25,5 +25,5 @@ internal sealed class EventStore(IKeyValueStore store, GrainKeys keys, OrleansRa
         new EventLog(store, ProviderKeys.Describe(keys.Of(services.GrainId)), runtime),
         _snapshots.GetOrAdd(hostGrain.GetType(), grain => new(new(grain, typeof(TLogView), types), options, log)), options,
         // Orleans' own providers name a grain's state after its class.
-        () => moved.RequireNoneAsync(new(services.GrainId, grainTypeName), "AddOrleansRaftEventStore", isSameKind: null, default));
+        () => moved.RequireNoneAsync(new(services.GrainId, grainTypeName), "AddOrleansRaftEventStore", _ => true, default));
 }

@@ -108,7 +108,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
 
         async Task<T> ChangeOwnAsync()
         {
-            if (services.GetService<OtherProviderGuard>() is { } silo) await silo.RequireAcceptedAsync(token);
+            if (services.GetService<ISiloVerdict>() is { } silo) await silo.RequireAcceptedAsync(token);
             await ImportAsync(grain, name, token);
             T result = await change(Own);
             return await MoveStages.AfterWriteAsync(async () =>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
@@ -12,41 +12,51 @@ namespace Orleans.Raft.Server;
 /// <param name="provider">The asking provider, named as in <see cref="SiloProvider"/>.</param>
 internal sealed class MovedStates(string provider, IServiceProvider services)
 {
-    // A move begins only with a deployment, so this is read once.
+    // Storages and moves come only with a deployment, so this is read once.
     private (string Name, bool HasMove)[]? _storages;
 
-    /// <summary>Tells the asking provider's kind of state from an ordinary state of the same name.</summary>
-    public delegate ValueTask<bool> IsSameKind(ReadOnlyMemory<byte> value, OrleansRaftStateOptions options);
+    /// <summary>The silo's grain storages in the store, and those that it lacks but whose states or move are there.</summary>
+    public static async Task<string[]> ListStoragesAsync(SiloStates states, CancellationToken token)
+    {
+        (IKeyValueStore store, string service) = (states.Rows.Store, states.Rows.Service);
+        string[] stored = await new StateBrowser(store).KindsAsync(new StateFilter(service), token).Select(kind => kind.Provider)
+            .Concat(MoveRows.ListAsync(store, states.Rows.Records, token)
+                .Where(move => move.Keys.Service == service).Select(move => move.Keys.Provider))
+            .ToArrayAsync(token);
+        return [.. states.Storages.Union(stored.Select(ProviderKeys.TextOf).OfType<string>())];
+    }
 
     /// <param name="call">The method that has added the asking provider.</param>
-    /// <param name="isSameKind">Is not asked about a storage with a move, whose rows may have another format.</param>
+    /// <param name="mayBeSuchState">Tells such a state from an ordinary one of the same name. A storage with a move needs
+    /// no such proof, because its rows may have another provider's format.</param>
     /// <exception cref="InvalidOperationException">Another provider has such states, or a grain storage has a state of this
     /// grain and name.</exception>
-    public async Task RequireNoneAsync(StateRecord state, string call, IsSameKind? isSameKind, CancellationToken token)
+    public async Task RequireNoneAsync(
+        StateRecord state, string call, Predicate<ReadOnlyMemory<byte>> mayBeSuchState, CancellationToken token)
     {
         SiloStates states = services.GetRequiredService<SiloStates>();
-        foreach ((string storage, bool hasMove) in _storages ??= await FindStoragesAsync(states, token))
+        foreach ((string storage, bool hasMove) in _storages ??= await FindProtectedAsync(states, token))
         {
             StateAddress address = states.AddressOf(storage, state);
             bool isThere = await states.Rows.ReadAsync(address, token) switch
             {
                 null => hasMove && await states.KeptOf(address.Kind).FindAsync(state, token) is not null,
-                { Value: { } value } => hasMove || isSameKind is null || await isSameKind(value, states.OptionsOf(address.Kind)!),
+                { Value: { } value } => hasMove || mayBeSuchState(value),
                 _ => false,
             };
             if (!isThere) continue;
             throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} {(hasMove ? "has moved into" : "is in")} "
-                + $"the grain storage '{storage}', where {call} does not read it. Remove that call to keep such states. "
-                + OtherProviders.HowToBeginEmpty(hasMove ? storage : provider));
+                + $"the grain storage '{storage}', where {call} does not read it. To keep such states, use that storage "
+                + $"instead of that call. {OtherProviders.HowToBeginEmpty(hasMove ? storage : provider)}");
         }
     }
 
-    private async Task<(string, bool)[]> FindStoragesAsync(SiloStates states, CancellationToken token)
+    private async Task<(string, bool)[]> FindProtectedAsync(SiloStates states, CancellationToken token)
     {
         await states.Moves.RequireNoOtherAsync(provider, token);
         MoveGuard guard = OtherProviders.NewGuard(services);
         List<(string, bool)> storages = [];
-        foreach (string storage in states.Storages)
+        foreach (string storage in await ListStoragesAsync(states, token))
         {
             if (await guard.ProtectsAsync(storage, provider, token))
                 storages.Add((storage, await guard.MoveOf(storage).FindAsync(token) is not null));

@@ -40,7 +40,7 @@ internal sealed class SiloStates(
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
     public UnfinishedMoves Moves => field ??= new(
-        this, services.GetService<OtherProviders>(), services.GetService<OtherProviderGuard>(), OtherProviders.NewGuard(services));
+        this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
 
     private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
 

@@ -3,13 +3,20 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
+/// <summary>The check of a silo's providers, which may still be to come when a grain activates.</summary>
+internal interface ISiloVerdict
+{
+    /// <exception cref="InvalidOperationException">The silo is refused, and is about to stop.</exception>
+    ValueTask RequireAcceptedAsync(CancellationToken token);
+}
+
 /// <summary>
 /// Stops a silo from using a grain storage without its move while states are still to come. Their grains would begin
 /// empty, and their first writes would hide the old states for good.
 /// </summary>
 /// <param name="others">Null if the application has registered a store of its own.</param>
 /// <param name="silo">Null likewise.</param>
-internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others, OtherProviderGuard? silo, MoveGuard guard)
+internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others, ISiloVerdict? silo, MoveGuard guard)
 {
     private readonly ConcurrentDictionary<string, bool> _finished = [];
     private readonly ConcurrentDictionary<string, bool> _readable = [];

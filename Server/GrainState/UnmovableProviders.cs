@@ -40,7 +40,7 @@ internal sealed class UnmovableProviders(IServiceCollection registered, IService
     {
         (string prefix, _, string data) = Kinds.First(kind => name.StartsWith(kind.Prefix, StringComparison.Ordinal));
         return $"This silo would keep the {data} of the provider '{name[prefix.Length..]}' in the store, but earlier silos kept "
-            + "them in another provider, and they would begin empty. Start the silos with the provider that they had for them. "
+            + "them in another provider, and they would begin empty. Give all silos the provider that they had for them. "
             + OtherProviders.HowToBeginEmpty(name);
     }
 

@@ -12,7 +12,8 @@ namespace Orleans.Raft.Server;
 /// data that has not moved. Also records which providers have their data elsewhere.
 /// </summary>
 internal sealed partial class OtherProviderGuard(IServiceProvider services, OtherProviders others, UnmovableProviders unmovable,
-    SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger) : Job("other-providers", TimeSpan.FromSeconds(1))
+    SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger)
+    : Job("other-providers", TimeSpan.FromSeconds(1)), ISiloVerdict
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
 
@@ -39,8 +40,6 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         }
     }
 
-    /// <summary>Keeps a grain that activates before the start's check from using the store.</summary>
-    /// <exception cref="InvalidOperationException">The silo is refused, and is about to stop.</exception>
     public async ValueTask RequireAcceptedAsync(CancellationToken token)
     {
         if (_isChecked) return;
@@ -92,11 +91,12 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     private async Task RecordAsync(CancellationToken token)
     {
         await Guard.RecordAsync([.. others.All, .. unmovable.All], name => LogLeftBehind(logger, name), token);
+        if (others.BeginningEmpty is []) return;
         foreach (SiloProvider own in unmovable.All.Where(provider => provider.Use == ProviderUse.Own
             && !provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal)))
         {
-            foreach (string storage in services.GetRequiredService<SiloStates>().Storages)
-                if (await Guard.RecordWaiverAsync(storage, own.Name, token)) LogLeftBehind(logger, own.Name);
+            foreach (string storage in await MovedStates.ListStoragesAsync(services.GetRequiredService<SiloStates>(), token))
+                if (await Guard.RecordWaiverAsync(storage, own.Name, token)) LogWaived(logger, own.Name, storage);
         }
     }
 
@@ -121,6 +121,10 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     [LoggerMessage(565, LogLevel.Warning,
         "The data of '{Name}' stays behind in another provider, because the setting BeginEmpty names it.")]
     private static partial void LogLeftBehind(ILogger logger, string name);
+
+    [LoggerMessage(566, LogLevel.Information, "From now on '{Provider}' ignores the states in the grain storage '{Storage}', "
+        + "because the setting BeginEmpty names one of the two.")]
+    private static partial void LogWaived(ILogger logger, string provider, string storage);
 
     [LoggerMessage(564, LogLevel.Information, "This silo starts without checking its providers against the moves. {Reason}")]
     private static partial void LogNotChecked(ILogger logger, string reason);

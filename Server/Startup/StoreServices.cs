@@ -29,6 +29,7 @@ internal static class StoreServices
         services.AddSingleton(provider => new OtherProviders(services, provider)).AddSingleton<OtherProviderGuard>()
             .AddSingleton(provider => new UnmovableProviders(services, provider, provider.GetRequiredService<OtherProviders>()))
             .AddSingleton(_ => new SubscriptionStorages(services))
+            .AddSingleton<ISiloVerdict>(provider => provider.GetRequiredService<OtherProviderGuard>())
             .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
         services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSiloHealth();

@@ -1,7 +1,7 @@
+using System.Text;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Serialization;
-using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Server;
@@ -65,7 +65,7 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
     {
         StoredRecord stored = await owner.LoadAsync(CancellationToken.None);
         if (stored.Value is null)
-            await moved.RequireNoneAsync(state, "AddOrleansRaftTransactionalStateStorage", IsTransactionalAsync, default);
+            await moved.RequireNoneAsync(state, "AddOrleansRaftTransactionalStateStorage", MayBeTransactional, default);
         StateTelemetry.NoteSize(StateTelemetry.Read, state, stored.Value);
         _record = stored.Value is { } bytes
             ? serializer.Deserialize<TransactionalRecord>(bytes) ?? throw RowFormat.Unreadable(key)
@@ -78,20 +78,9 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
             _record.Committed?.SequenceId ?? 0, _record.Metadata, pending);
     }
 
-    /// <summary>Whether Orleans has written a grain storage's value as a transactional state.</summary>
-    private static async ValueTask<bool> IsTransactionalAsync(ReadOnlyMemory<byte> value, OrleansRaftStateOptions storage)
-    {
-        try
-        {
-            return await storage.DeserializeAsync<TransactionalStateRecord<TState>>(value, default)
-                is { CommittedSequenceId: > 0 } or { PendingStates.Count: > 0 };
-        }
-        catch (Exception)
-        {
-            // Each serializer has its own way to say that a value is of another class.
-            return false;
-        }
-    }
+    /// <summary>False only for JSON that lacks the members of Orleans' record, such as <c>CommittedState</c>.</summary>
+    private static bool MayBeTransactional(ReadOnlyMemory<byte> value) => value.Span is not [(byte)'{', .., (byte)'}']
+        || Encoding.UTF8.GetString(value.Span).Contains("committed", StringComparison.OrdinalIgnoreCase);
 
     private async Task<string> StoreAsync(string? expectedETag, TransactionalStateMetaData metadata,
         List<PendingTransactionState<TState>>? statesToPrepare, long? commitUpTo, long? abortAfter)

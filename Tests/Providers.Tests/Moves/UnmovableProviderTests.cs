@@ -127,6 +127,18 @@ public sealed class UnmovableProviderTests
             silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault();
     }
 
+    [Fact]
+    public async Task A_provider_for_transactions_refuses_a_state_of_the_grain_storage_that_it_has_replaced()
+    {
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => silo.UseTransactions().AddOrleansRaftGrainStorage("own"));
+        Assert.Equal("old", await Note().Append("old"));
+        await cluster.DeployAsync(silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage("own"));
+        Assert.Contains("is in the grain storage 'own'", $"{await Assert.ThrowsAnyAsync<Exception>(() => Note().Append("new"))}");
+
+        ITransactionalNote Note() => cluster.Grains.GetGrain<ITransactionalNote>("a", typeof(ApartNote).FullName);
+    }
+
     private static async Task HideAsync(string name)
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
