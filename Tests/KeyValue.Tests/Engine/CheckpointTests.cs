@@ -133,7 +133,7 @@ public sealed class CheckpointTests
         stage.Cluster.CrashNode(behind);
         for (int i = 0; i < 10; i++) stage.Put($"k{i}", new string('x', 500));
         stage.CutLog(leader);
-        stage.Cluster.EngineOf(behind).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(0.01));
+        stage.Cluster.EngineOf(behind).Latency = () => stage.Cluster.Time.AfterAsync(Seconds(0.3));
         stage.Cluster.StartNode(behind);
         stage.Cluster.RunUntil(() => stage.Cluster.EngineOf(behind).Files > 0, Seconds(20), "a file is ingested");
         stage.Cluster.CrashNode(behind, CrashLoss.Everything);

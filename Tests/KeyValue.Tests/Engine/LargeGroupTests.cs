@@ -65,7 +65,7 @@ public sealed class LargeGroupTests
     [Fact]
     public void A_follower_whose_engine_stalls_still_needs_only_one_snapshot()
     {
-        const int Rows = 60;
+        const int Rows = 10;
         string value = new('x', 100_000);
         var stage = new EngineStage(nodes: 3);
         NodeName behind = stage.Cluster.Followers()[0];

@@ -86,8 +86,7 @@ internal sealed class SnapshotReceiver(Replica replica)
     /// <summary>Answers a resent chunk that is still being stored, so that the leader waits for a slow disk.</summary>
     private void TellIfSlow(ReplicaId from, SnapshotChunk chunk)
     {
-        // The leader would take the offset 0 for a request to begin again.
-        if (_receiving is { IsWorking: true, NextOffsetBytes: > 0 } slow && slow.NextOffsetBytes == chunk.OffsetBytes
+        if (_receiving is { IsWorking: true } slow && slow.NextOffsetBytes == chunk.OffsetBytes
             && (slow.Term, slow.Snapshot) == (chunk.Term, chunk.Snapshot)
             && replica.Now - slow.WorkBeganAt > replica.Options.SnapshotRetryInterval)
             Acknowledge(from, chunk, chunk.OffsetBytes);
