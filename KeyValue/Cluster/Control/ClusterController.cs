@@ -27,6 +27,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private Task<bool> _lastWrite = Task.FromResult(true);
     private ulong _lastRevision;
     private MetaRegistry? _registry;
+    private RepairProgress _repair = new();
     private TimeSpan _decidesFrom;
     private TimeSpan _tickedAt;
 
@@ -52,7 +53,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     public LevelKeeper Levels { private get; init; } = new(node, logger);
 
     /// <summary>Null unless this is the controller, and replicas are being copied.</summary>
-    public WorkProgress[]? Work => _registry?.Repair.Current;
+    public WorkProgress[]? Work => _repair.Current;
 
     /// <summary>Exposed for tests.</summary>
     internal MetaRegistry? Registry => _registry;
@@ -82,7 +83,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
                 if (!registry.Take(from, report, node.Now)) return;
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
                 Levels.Raise(registry);
-                if (registry.Revision != before) _runs.NoteNews();
+                // A learner that has caught up changes no revision, but the next move waits for its promotion.
+                if (registry.Revision != before || report.Groups.Any(HasLearner)) _runs.NoteNews();
                 answer = OrdersFor(registry, from, [.. registry.Retirements(from, report.Unready)]);
             }
         }
@@ -125,6 +127,15 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (node.Faults.Has(FaultPoint.ReplacedControllerAnswers)) return true;
         if (!await node.ConfirmMetaAsync()) return false;
         lock (_lock) return ActiveRegistry()?.Controller == controller;
+    }
+
+    private static bool HasLearner(GroupReport group) => group.Descriptor.Replicas.Any(one => one.Role == ReplicaRole.Learner);
+
+    private void EndMove(MetaRegistry registry, GroupId group)
+    {
+        registry.SetMove(group, null);
+        // The next move can begin.
+        _runs.NoteNews();
     }
 
     /// <summary>Whether the request depends on which nodes are up.</summary>
@@ -237,7 +248,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         var round = new HashSet<string>();
         AdvanceMerges(registry, now, orders, round);
         ClusterModel model = registry.Model(now);
-        registry.Repair.Note(model, Placement, now);
+        _repair.Note(model, Placement, now);
         Forget(registry, model, now, round);
         if (MustHurry(registry)) _runs.NoteNews();
         foreach (Decision decision in PlacementController.Decide(model, Placement))
@@ -252,7 +263,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             }
             if (decision is SplitDecision && registry.Splitting(now).Contains(decision.Group)) continue;
             Note(decision.ToString(), round);
-            if (decision is EndMoveDecision) registry.SetMove(decision.Group, null);
+            if (decision is EndMoveDecision) EndMove(registry, decision.Group);
             if (decision is RemoveReplicaDecision { GaveUpOn: { } slow }) registry.GiveUp(decision.Group, slow);
             if (decision is AddLearnerDecision { InsteadOf: var from } add && group.Move is null)
                 registry.SetMove(decision.Group, new PlannedMove(from, add.Node, IsAsked: false, add.Reason));
@@ -364,7 +375,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     {
         _lastRevision = Math.Max(_lastRevision, _registry?.Revision ?? 0);
         _lastWrite = Task.FromResult(true);
-        _registry = null;
+        (_registry, _repair) = (null, new());
         _askedSplits.Clear();
         _askedTransfers.Clear();
         _lastRound = [];

@@ -46,8 +46,6 @@ internal sealed partial class MetaRegistry
     /// <summary>Adds to a node of the model what the controller knows beside its rows and reports.</summary>
     public Func<ModelNode, TimeSpan, ModelNode> Complete { private get; init; } = static (node, _) => node;
 
-    public RepairProgress Repair { get; } = new();
-
     public ulong Revision { get; private set; }
 
     /// <summary>The durable view of the cluster map, which is safe to send to nodes.</summary>
