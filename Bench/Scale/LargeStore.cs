@@ -82,14 +82,23 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         PageCache.Evict(cluster.DataDirectory);
         cluster.Silos.StartMissing();
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
-        List<Measurement> load = await _rows.RunDuringAsync(
-            cluster.WaitForVictimAsync(status, TimeSpan.FromSeconds(1), cancellationToken), plan.Bystanders,
-            cancellationToken);
+        (double joined, double whole) = (0, 0);
+        List<Measurement> load = await _rows.RunDuringAsync(WaitAsync(), plan.Bystanders, cancellationToken);
         double megabytes = (double)plan.Keys * ScaleRows.RowBytes / 1e6;
-        Console.WriteLine($"refill: {megabytes:N0} MB of keys and values in {meter.Seconds:0} s, "
-            + $"{megabytes / meter.Seconds:0.0} MB/s; {Describe(load)}; {await meter.DescribeAsync(cancellationToken)}");
+        Console.WriteLine($"refill: the silo joins after {joined:0.0} s, and gets {megabytes:N0} MB of keys and values in "
+            + $"{whole - joined:0.0} s more, {megabytes / (whole - joined):0.0} MB/s; {Describe(load)}; "
+            + await meter.DescribeAsync(cancellationToken));
         await cluster.Silos.ReadyAsync(cancellationToken);
         await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: true), cancellationToken);
+
+        async Task WaitAsync()
+        {
+            var period = TimeSpan.FromMilliseconds(250);
+            await cluster.WaitForLearnerAsync(period, cancellationToken);
+            joined = meter.Seconds;
+            await cluster.WaitForVictimAsync(status, period, cancellationToken);
+            whole = meter.Seconds;
+        }
     }
 
     /// <summary>Counts the failed calls, and quotes one.</summary>

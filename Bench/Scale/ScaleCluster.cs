@@ -64,6 +64,19 @@ internal sealed class ScaleCluster : IAsyncDisposable
             client.Silos.Store.GetAsync(KeyOf(group), cancellationToken: cancellationToken)));
     }
 
+    /// <summary>Waits until a group begins to copy a replica.</summary>
+    public async Task WaitForLearnerAsync(TimeSpan period, CancellationToken cancellationToken)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (!(await Administration.GetStatusAsync(cancellationToken)).Members
+            .Any(group => group.Descriptor.Replicas.Any(replica => replica.Role == ReplicaRole.Learner)))
+        {
+            if (Stopwatch.GetElapsedTime(began) > s_patience)
+                throw new BenchException($"No copy has begun within {s_patience.TotalMinutes} minutes.");
+            await Task.Delay(period, cancellationToken);
+        }
+    }
+
     /// <summary>Waits until the victim votes in every group, and has applied what was committed earlier.</summary>
     public async Task WaitForVictimAsync(ClusterStatus earlier, TimeSpan period, CancellationToken cancellationToken)
     {
