@@ -153,16 +153,19 @@ public sealed class FrameWriter
                 break;
             case SnapshotChunk m: WriteChunk(m); break;
             case ReplicaDigest m: WriteDigest(m); break;
-            case SnapshotIndex m:
-                WriteVarint(m.Index.Value);
-                WriteBool(m.IsReply);
-                break;
+            case SnapshotIndex m: WriteSnapshotIndex(m); break;
             case ReplicaRemoved m: WriteVarint(m.ConfigurationVersion); break;
             case SnapshotChunkReply m:
                 WriteEntryId(m.Snapshot);
                 WriteSigned(m.NextOffsetBytes);
                 break;
         }
+    }
+
+    private void WriteSnapshotIndex(SnapshotIndex snapshot)
+    {
+        WriteVarint(snapshot.Index.Value);
+        WriteBool(snapshot.IsReply);
     }
 
     private void WriteDigest(ReplicaDigest digest)

@@ -157,4 +157,5 @@ public sealed record ReplicaDigest(
 /// <summary>Asks a replica for the last entry of its durable snapshot, or tells it; handled by the driver.</summary>
 /// <param name="Index">That entry of the sender; zero if it has no snapshot.</param>
 /// <param name="IsReply">If false, the receiver replies with its own.</param>
-internal sealed record SnapshotIndex(Term Term, LogIndex Index, bool IsReply) : RaftMessage(Term);
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record SnapshotIndex(Term Term, LogIndex Index, bool IsReply) : RaftMessage(Term);

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Architecture.Tests;
 
 /// <summary>
 /// Counts the instance fields of all parts of a type, including those behind properties and captured parameters.
-/// Options and settings are lists of values, so they may be longer.
+/// Options and settings are lists of values, so they may be longer. So is a node's status on the wire, which must stay flat.
 /// </summary>
 public sealed class FieldCountTests
 {
@@ -34,8 +34,8 @@ public sealed class FieldCountTests
     public void Every_kind_of_field_is_counted(int fields, params string[] sources) =>
         Assert.Equal([("C", fields)], CountFields(sources));
 
-    private static bool IsExempt(string type) =>
-        type.EndsWith("Options", StringComparison.Ordinal) || type.EndsWith("Settings", StringComparison.Ordinal);
+    private static bool IsExempt(string type) => type == "NodeStatusMessage"
+        || type.EndsWith("Options", StringComparison.Ordinal) || type.EndsWith("Settings", StringComparison.Ordinal);
 
     private static IEnumerable<(string Name, int Fields)> CountFields(IEnumerable<string> sources) =>
         from source in sources

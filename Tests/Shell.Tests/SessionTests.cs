@@ -102,6 +102,16 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
+    public async Task Status_prints_long_work_with_the_time_left()
+    {
+        var health = new NodeHealth("0.4.0") { Work = [new("backup", 0, null), new("repair", 0.259, TimeSpan.FromMinutes(2))] };
+        _cluster.Status = () => Task.FromResult(
+            new ClusterStatus([], [], [new NodeStatus(new NodeName("a"), true, 1, 2, 3) { Health = health }]));
+        Assert.Contains("work a what=backup percent=0 seconds_left=\nwork a what=repair percent=25 seconds_left=120\n",
+            await RunAsync("status\n", 0));
+    }
+
+    [Fact]
     public async Task Status_prints_health_only_on_request()
     {
         var health = new NodeHealth("0.2.0")

@@ -7,15 +7,10 @@ public sealed partial class GroupStateDecoder
 {
     private uint _partsLeft;
     private readonly List<byte[]> _parts = [];
-    private readonly bool _mayLackTail;
 
     /// <summary>Creates a decoder for the content that the source of a merge sends.</summary>
     internal GroupStateDecoder(StoreLimits limits, FaultPoints faults)
-        : this(limits)
-    {
-        Faults = faults;
-        _mayLackTail = faults.Has(FaultPoint.MergeDropsTail);
-    }
+        : this(limits) => Faults = faults;
 
     private Part AfterIncoming => _sessionsLeft > 0 ? Part.Session : Part.Family;
 

@@ -81,7 +81,7 @@ public sealed partial class GroupStateDecoder
     /// <exception cref="InvalidDataException">The content is cut short.</exception>
     public GroupState Complete()
     {
-        if (_state is null || (_part != Part.Done && !_mayLackTail)) throw Malformed("it is cut short");
+        if (_state is null || (_part != Part.Done && !Faults.Has(FaultPoint.MergeDropsTail))) throw Malformed("it is cut short");
         return _state.State;
     }
 

@@ -319,6 +319,34 @@ internal sealed class ReadBatchTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 2_000;
 }
 
+/// <summary>Fuzzes the parser of a leader's answer to a fill.</summary>
+internal sealed class FillAnswerTarget : FuzzTarget
+{
+    public override string Name => "fill-answer";
+
+    public override byte[] Generate(FuzzRandom random) =>
+        new FillAnswer((FillStatus)random.Below(5), random.Below(100_000), FuzzBatches.Key(random)).Encode();
+
+    public override Reading Read(byte[] input)
+    {
+        try
+        {
+            return new Reading(true, FillAnswer.Decode(input));
+        }
+        catch (InvalidDataException)
+        {
+            return Reading.Refused;
+        }
+    }
+
+    public override void Check(byte[] input, Reading reading)
+    {
+        if (reading.Content is FillAnswer answer) RequireSame(input, answer.Encode(), oneForm: false);
+    }
+
+    public override long AllocationBound(int inputLength) => 4096 + (2L * inputLength);
+}
+
 /// <summary>Fuzzes the parser of the answer batches that a group returns.</summary>
 internal sealed class AnswerBatchTarget : FuzzTarget
 {
