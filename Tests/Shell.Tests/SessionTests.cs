@@ -108,7 +108,7 @@ public sealed class SessionTests : IDisposable
         _cluster.Status = () => Task.FromResult(
             new ClusterStatus([], [], [new NodeStatus(new NodeName("a"), true, 1, 2, 3) { Health = health }]));
         Assert.Contains("work a what=backup percent=0 seconds_left=\nwork a what=repair percent=25 seconds_left=120\n",
-            await RunAsync("status\n", 0));
+            await RunAsync("status --health\n", 0));
     }
 
     [Fact]

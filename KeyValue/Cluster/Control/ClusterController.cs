@@ -31,9 +31,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private TimeSpan _decidesFrom;
     private TimeSpan _tickedAt;
 
-    // Why the last run failed; null if it succeeded. Only RunAsync touches it.
-    private string? _lastFailure;
-
     private PlacementOptions Placement => node.AreAllOnDisk ? options.Placement.OnDisk() : options.Placement;
 
     /// <summary>
@@ -173,7 +170,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             else if (_registry is null) await TakeOverAsync();
             else await DecideAsync();
             lock (_lock) _runs.NoteSuccess();
-            _lastFailure = null;
         }
         // The cluster keeps working without a controller, but the log must say why it has none.
 #pragma warning disable CA1031
@@ -181,11 +177,10 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 #pragma warning restore CA1031
         {
             // Log each failure once and back off: most failures here last until an administrator steps in.
-            if (_lastFailure != failure.Message) ControlLog.Failed(logger, failure, node.Name, failure.Message);
-            _lastFailure = failure.Message;
             lock (_lock)
             {
-                _runs.NoteFailure(node.Now);
+                if (_runs.LastFailure != failure.Message) ControlLog.Failed(logger, failure, node.Name, failure.Message);
+                _runs.NoteFailure(node.Now, failure.Message);
                 Resign();
             }
         }

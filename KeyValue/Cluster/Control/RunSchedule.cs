@@ -17,6 +17,9 @@ internal sealed class RunSchedule(TimeSpan interval)
     private TimeSpan _retryAt;
     private int _failuresInARow;
 
+    /// <summary>Why the last run failed; null if it succeeded.</summary>
+    public string? LastFailure { get; private set; }
+
     public void NoteNews() => _hasNews = true;
 
     /// <summary>Begins a run if one is due. The caller must then call <see cref="End"/>.</summary>
@@ -31,10 +34,13 @@ internal sealed class RunSchedule(TimeSpan interval)
         return true;
     }
 
-    public void NoteSuccess() => _failuresInARow = 0;
+    public void NoteSuccess() => (_failuresInARow, LastFailure) = (0, null);
 
-    public void NoteFailure(TimeSpan now) =>
+    public void NoteFailure(TimeSpan now, string reason)
+    {
+        LastFailure = reason;
         _retryAt = now + interval * Math.Pow(2, Math.Min(_failuresInARow++, MostDoublings));
+    }
 
     public void End() => _isRunning = false;
 }

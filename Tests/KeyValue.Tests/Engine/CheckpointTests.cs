@@ -138,6 +138,7 @@ public sealed class CheckpointTests
         stage.Cluster.RunUntil(() => stage.Cluster.EngineOf(behind).Files > 0, Seconds(20), "a file is ingested");
         stage.Cluster.CrashNode(behind, CrashLoss.Everything);
 
+        stage.Cluster.RunUntil(() => stage.Cluster.ReplicaOn(leader).Snapshots.Sender.IsIdle, Seconds(60), "the leader gives up");
         stage.Cluster.Run(() => stage.Client.DeleteAsync("k0"));
         stage.CutLog(leader);
         stage.Restart(behind);
