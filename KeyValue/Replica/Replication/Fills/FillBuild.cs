@@ -7,7 +7,9 @@ namespace Orleans.Raft.KeyValue;
 /// Builds the rows that a state has after a fill: its present rows, and those of the backup that it lacks. It works outside
 /// the replica's turn, and leaves the present rows as they are.
 /// </summary>
+#pragma warning disable CA1001 // RunAsync disposes of everything.
 internal sealed class FillBuild
+#pragma warning restore CA1001
 {
     /// <summary>One piece of work copies this much of the present rows, so that other work gets its turn.</summary>
     private const int SliceBytes = 1 << 20;
