@@ -216,10 +216,13 @@ internal sealed partial class MetaRegistry
 
     /// <summary>A group that has a replica on a node, and no majority of voters that report; null if there is none.
     /// </summary>
+    /// <remarks>Only recent reports count. A voter that went down together with the node may have reported a moment later.
+    /// </remarks>
     public GroupDescriptor? FindWithoutMajority(NodeName node, TimeSpan now) => Groups.Values
         .Select(entry => entry.Descriptor).FirstOrDefault(group => group.Replicas.Any(replica => replica.Node == node)
             && group.Replicas.Where(replica => replica.Role != ReplicaRole.Learner)
-                .Sum(voter => Reports(voter.Node, now) ? 1 : -1) <= 0);
+                .Sum(voter => _nodes.TryGetValue(voter.Node, out NodeEntry? its) && UnheardFor(its, now) < _options.SuspectAfter / 2
+                    ? 1 : -1) <= 0);
 
     /// <summary>The group's leader; null if it has none or its node has stopped reporting.</summary>
     public NodeName? LeaderOf(GroupEntry entry, TimeSpan now) =>
