@@ -204,7 +204,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         GetRequiredKeyedService(serviceType, serviceKey);
 
     public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
-        serviceType == typeof(StateStore) ? _own : _stages;
+        serviceType == typeof(StateStore) ? _own : serviceType == typeof(IGrainStorage) ? _moving : _stages;
 
     private static async Task<GrainState<TextNote>> ReadAsync(IGrainStorage storage)
     {
