@@ -11,6 +11,7 @@ internal sealed class PutPauses(
 {
     private const int ValueBytes = 256;
     private const int BatchRows = 900;
+    private const int WarmUpRows = 20_000;
 
     /// <summary>Puts continue so long after the work, to meet the followers' count and the next checkpoint.</summary>
     private static readonly TimeSpan s_afterwards = TimeSpan.FromSeconds(10);
@@ -27,13 +28,20 @@ internal sealed class PutPauses(
         await using SiloClient other =
             await SiloClient.ConnectAsync(cluster.Silos.Gateways, TimeSpan.FromMinutes(1), cancellation);
         var pauses = new PutPauses([cluster.Store, other.Silos.Store], cluster.Administration, cancellation);
-        await pauses.FillAsync(deleted + plan.Keys);
-        await pauses.MeasureAsync("warm-up", () => Task.CompletedTask);
+        await pauses.FillAsync(deleted + plan.Keys, KeyOf);
+        await pauses.FillAsync(2 * WarmUpRows, WarmUpKeyOf);
+        // The first delete and the first split of a process also wait for the JIT compiler, so they get a row of their own.
+        string[] first = await pauses.MeasureAsync($"first delete and split, of {WarmUpRows:N0} rows", async () =>
+        {
+            await pauses.DeleteAsync(WarmUpRows, WarmUpKeyOf);
+            await pauses.SplitAsync(WarmUpKeyOf(0));
+        });
 
         var table = new MarkdownTable("work", "ms", "slowest put of the same client, low key, ms", "high key",
             "of another client, low key", "high key");
+        table.Add(first);
         table.Add(await pauses.MeasureAsync("none", () => Task.CompletedTask));
-        table.Add(await pauses.MeasureAsync($"delete of {deleted:N0} rows", () => pauses.DeleteAsync(deleted)));
+        table.Add(await pauses.MeasureAsync($"delete of {deleted:N0} rows", () => pauses.DeleteAsync(deleted, KeyOf)));
         table.Add(await pauses.MeasureAsync($"split of {(long)plan.Keys * ScaleRows.RowBytes >> 20:N0} MiB",
             () => pauses.SplitAsync(KeyOf(deleted + (plan.Keys / 2)))));
         table.Write(Console.Out);
@@ -41,22 +49,24 @@ internal sealed class PutPauses(
 
     private static byte[] KeyOf(int number) => Encoding.ASCII.GetBytes($"key-{number:D12}");
 
-    private async Task FillAsync(int keys)
+    private static byte[] WarmUpKeyOf(int number) => [.. "zz"u8, .. KeyOf(number)];
+
+    private async Task FillAsync(int keys, Func<int, byte[]> keyOf)
     {
         foreach (int[] numbers in Enumerable.Range(0, keys).Chunk(BatchRows))
         {
             byte[] values = new byte[numbers.Length * ValueBytes];
             Random.Shared.NextBytes(values);
             await clients[0].BatchAsync([.. numbers.Select((number, i) =>
-                new WriteOperation(KeyOf(number), values.AsMemory(i * ValueBytes, ValueBytes)))], cancellation);
+                new WriteOperation(keyOf(number), values.AsMemory(i * ValueBytes, ValueBytes)))], cancellation);
         }
         if ((await administration.GetStatusAsync(cancellation)).Groups.Count(group => group.Group.Value != 0) != 1)
             throw new BenchException("The group has split while it was filled. Run the measurement again.");
     }
 
-    private async Task DeleteAsync(int rows)
+    private async Task DeleteAsync(int rows, Func<int, byte[]> keyOf)
     {
-        long removed = await clients[0].DeleteRangeAsync(new KeyRange(KeyOf(0), KeyOf(rows)), default, cancellation);
+        long removed = await clients[0].DeleteRangeAsync(new KeyRange(keyOf(0), keyOf(rows)), default, cancellation);
         if (removed != rows) throw new BenchException($"The delete has removed {removed} rows instead of {rows}.");
     }
 

@@ -16,6 +16,9 @@ internal interface IReplicaHost
 
     ReplicaOptions ReplicaOptions { get; }
 
+    /// <summary>Whether messages ever wait; see <see cref="PromptFollowers"/>.</summary>
+    bool HasLateFollowers { get; }
+
     ILogger Logger { get; }
 
     FaultPoints Faults { get; }

@@ -22,10 +22,6 @@ internal sealed class PeerLinks(
     private volatile bool _hasUnsent;
     private bool _flushIsScheduled;
 
-    // Set while the timer runs. Only the thread that has set it touches the timer.
-    private bool _isDelaying;
-    private ITimer? _timer;
-
     /// <summary>Null if every message is sent at once.</summary>
     public SendDelay? Delay { get; init; }
 
@@ -37,19 +33,13 @@ internal sealed class PeerLinks(
     public long Appended => _peers.All.Sum(peer => peer.Messages.Appended + peer.Snapshots.Appended);
 
     /// <summary>Adds a message to the next frame, or drops it if the node has left the cluster.</summary>
-    /// <param name="mayWait">Whether the message may wait for the next one that must not, at most for <see cref="Delay"/>.
-    /// </param>
+    /// <param name="mayWait">Whether the message may wait for the next one that must not; see <see cref="Delay"/>.</param>
     public void Append(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false)
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
         int pendingBytes = (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
         if (!mayWait || pendingBytes > MaxDelayedBytes || Delay is null) MakeDue(peer);
-        else if (!Interlocked.Exchange(ref _isDelaying, true))
-        {
-            _timer ??= Delay.Time.CreateTimer(
-                static links => ((PeerLinks)links!).EndDelay(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-            _timer.Change(Delay.Length, Timeout.InfiniteTimeSpan);
-        }
+        else Delay.Begin(address.Group, message is AppendEntries append && append.LeaderCommit >= append.Previous.Index, this);
     }
 
     /// <summary>
@@ -75,18 +65,17 @@ internal sealed class PeerLinks(
         }
     }
 
+    /// <summary>Sends the messages that wait too.</summary>
+    public void FlushAllSoon(TaskScheduler scheduler)
+    {
+        foreach (Peer peer in _peers.All) MakeDue(peer);
+        FlushSoon(scheduler);
+    }
+
     private void MakeDue(Peer peer)
     {
         Volatile.Write(ref peer.IsDue, true);
         _hasUnsent = true;
-    }
-
-    private void EndDelay()
-    {
-        // Clear the flag first, so that a message that arrives too late for this flush starts the timer again.
-        Interlocked.Exchange(ref _isDelaying, false);
-        foreach (Peer peer in _peers.All) MakeDue(peer);
-        FlushSoon(Delay!.Scheduler);
     }
 
     private sealed record Peer(StoreId Store, PeerLink Messages, PeerLink Snapshots)
@@ -120,6 +109,3 @@ internal sealed class PeerLinks(
         public Peer[] All { get; }
     }
 }
-
-/// <summary>How long a message that may wait does so at most, and the scheduler that then sends it.</summary>
-internal sealed record SendDelay(TimeSpan Length, TimeProvider Time, TaskScheduler Scheduler);

@@ -28,7 +28,7 @@ public class LateFollowerTests
         Dictionary<NodeName, int> frames = _cluster.Names.ToDictionary(name => name, _ => 0);
         _cluster.Network.Sent = (_, to, _) => frames[to]++;
         Assert.All(Write(200), took => Assert.True(took < PromptFollowers.UsualDelay, $"{took}"));
-        Assert.InRange(frames[slow], 1, frames[fast] / 2);
+        Assert.InRange(frames[slow], 1, frames[fast] / 10);
 
         // The last entry arrives without another write or a heartbeat.
         _cluster.RunFor(PromptFollowers.UsualDelay + (10 * Hop));

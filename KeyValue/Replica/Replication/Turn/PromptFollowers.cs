@@ -4,19 +4,20 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Chooses the followers that get a leader's entries at once: those that have acknowledged first, and only as many as
-/// the majority needs. The others get them a few milliseconds later, in one frame and one flush. If a prompt follower
+/// the majority needs. The others get them later, in one frame and one flush. If a prompt follower
 /// slows down or dies, a late one acknowledges before it and takes its place.
 /// </summary>
 /// <remarks>Raft allows any message to be delayed, so no choice made here can harm safety.</remarks>
 internal sealed class PromptFollowers
 {
-    /// <summary>
-    /// One append in this many goes to all followers at once, so that the leader notices one that has become faster. It is
-    /// less than <see cref="RaftOptions.MaxInFlightAppends"/>, so waiting appends do not hold back later ones.
+    /// <summary>One append in this many goes to all followers at once, so that the leader notices one that has become faster.
     /// </summary>
-    internal const int RacePeriod = 12;
+    internal const int RacePeriod = 48;
 
-    /// <summary>How long a silo lets entries wait. The system's timers can add as much again.</summary>
+    /// <summary>Above <see cref="RacePeriod"/>, so that waiting appends do not hold back later ones.</summary>
+    internal const int MaxInFlightAppends = 64;
+
+    /// <summary>How long entries wait after their group's last commit. The system's timers can add as much again.</summary>
     internal static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(5);
 
     // Invariant: sorted by the acknowledged index, highest first, and then by who acknowledged it first.
