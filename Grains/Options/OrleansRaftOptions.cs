@@ -117,6 +117,9 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
+    /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
+    internal string? WhyClosed { get; set; }
+
     /// <summary>The silo's own long work, for its status.</summary>
     internal WorkMeters Work { get; } = new();
 

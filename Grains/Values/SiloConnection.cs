@@ -30,6 +30,8 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await nodes.RecoverAsync(recover);
         if (nodes.WhyHeldBack is { } why && request.Kind != RequestKind.Administer && !IsForRestore)
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: why);
+        if (nodes.Options.WhyClosed is { } closed && !IsForRestore && !IsOfOperator(request))
+            return GroupReply.Of(GroupReplyStatus.Unavailable, reason: closed);
         // Lease reads are unsafe with slots: a slot finds out that another silo has taken it over only when it accesses
         // its storage.
         if (nodes.Options.Slots is not null && request.Kind == RequestKind.LeaseRead)
@@ -49,6 +51,15 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
             ? await AskAsync(routes, group, leader, request)
             : reply;
     }
+
+    /// <summary>An operator can still take a backup, and read and write the records of backups.</summary>
+    private bool IsOfOperator(GroupRequest request) => request.Kind is RequestKind.Administer or RequestKind.Maintain
+        || (Refresh()?.Routes.Limits is { } limits && request.Kind switch
+        {
+            RequestKind.Write or RequestKind.WriteFromReserve => StoreRecords.AreAllWritten(request.Batch.Span, limits),
+            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead => StoreRecords.AreAllRead(request.Batch.Span, limits),
+            _ => false,
+        });
 
     /// <summary>A replica on this silo hears from its leader ten times a second, so it knows best which node to
     /// ask.</summary>

@@ -79,7 +79,7 @@ internal sealed class SiloStore : IAsyncDisposable
     private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
-        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || _nodes.WhyHeldBack is not null
+        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || (_nodes.WhyHeldBack ?? _nodes.Options.WhyClosed) is not null
             || HasTooManyReplies || _nodes.FindReplica(group) is not var (node, replica)
             || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });

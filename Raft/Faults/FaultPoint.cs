@@ -718,4 +718,55 @@ internal enum FaultPoint
     /// A fill counts as stored once its leader has applied it. Breaks: a restore that has ended no longer needs its backup.
     /// </summary>
     FillEndsBeforeSnapshots,
+
+    /// <summary>
+    /// A group counts as quiet if one of its replicas says so, such as a deposed leader. Breaks: a cut holds every write that
+    /// was acknowledged before it.
+    /// </summary>
+    QuietByOneReplica,
+
+    /// <summary>
+    /// The quiet groups are not asked again once the others have paused. Breaks: a cut that holds a write holds its causes.
+    /// </summary>
+    QuietOnlyBeforeHold,
+
+    /// <summary>
+    /// A group with an open transaction is left out of a cut. Breaks: a cut holds a transaction wholly or not at all.
+    /// </summary>
+    OpenTransactionCountsAsQuiet,
+
+    /// <summary>
+    /// A cut asks the groups of the last one. Breaks: shipping continues after a split or a merge.
+    /// </summary>
+    CutKeepsOldGroups,
+
+    /// <summary>
+    /// A large range delete is not tracked. Breaks: a chain of changes equals a full backup.
+    /// </summary>
+    RangeDeleteHiddenFromBackups,
+
+    /// <summary>
+    /// No silo takes over from one that cannot ship. Breaks: shipping continues while any silo reaches the destination.
+    /// </summary>
+    ShipperNeverReplaced,
+
+    /// <summary>
+    /// Merged segments lack the deletions. Breaks: merging changes no moment that can be restored.
+    /// </summary>
+    MergeDropsDeletions,
+
+    /// <summary>
+    /// The destination is not listed again. Breaks: a hole in the log of segments is found and repaired when it appears.
+    /// </summary>
+    HoleNotNoticed,
+
+    /// <summary>
+    /// A standby is promoted while it loads its first backup. Breaks: a promoted standby equals one cut.
+    /// </summary>
+    PromotedBeforeLoad,
+
+    /// <summary>
+    /// A sealed group applies writes. Breaks: a planned switch loses no acknowledged write.
+    /// </summary>
+    WriteAfterSeal,
 }

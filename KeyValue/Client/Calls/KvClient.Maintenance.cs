@@ -18,6 +18,13 @@ public sealed partial class KvClient
         await RequireLevelAsync(what, deadline, token);
     }
 
+    /// <summary>Loads fresh routes, and checks that all nodes support continuous backups.</summary>
+    internal async Task PrepareShippingAsync(CancellationToken token)
+    {
+        await PrepareMaintenanceAsync("A continuous backup", token);
+        if (_routes!.Ranges.Level < FeatureLevel.Shipping) await UseNewestFormatsAsync("A continuous backup", token);
+    }
+
     /// <exception cref="UpgradeNeededException">
     /// The cluster has not reached <see cref="FeatureLevel.Ranges"/>.
     /// </exception>

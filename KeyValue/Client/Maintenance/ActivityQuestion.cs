@@ -13,8 +13,9 @@ public sealed record ActivityQuestion(int Span, long Since, int MostKeys)
 {
     public long SliceMilliseconds => ActivityLog.SliceMilliseconds[Span];
 
-    /// <summary>The node that a request asks for its activity; null for any other request.</summary>
-    public static NodeName? FindNode(in GroupRequest request) => ActivityRequest.Decode(request)?.Node;
+    /// <summary>The node that a request asks about itself, as for its activity; null for any other request.</summary>
+    public static NodeName? FindNode(in GroupRequest request) =>
+        ActivityRequest.Decode(request)?.Node ?? LogEndsRequest.FindNode(request);
 
     /// <param name="group">Has a replica on the node.</param>
     /// <returns>Null if the node does not answer, or runs an older version.</returns>

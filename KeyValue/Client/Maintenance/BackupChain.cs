@@ -26,7 +26,23 @@ public static class BackupChain
 
     /// <summary>The rows as of the last backup; see <see cref="IBackup.ReadPagesAsync"/>.</summary>
     /// <param name="links">The full backup comes first.</param>
-    public static async IAsyncEnumerable<ArraySegment<BackupRow>> MergeAsync(IReadOnlyList<BackupLink> links)
+    public static IAsyncEnumerable<ArraySegment<BackupRow>> MergeAsync(IReadOnlyList<BackupLink> links) =>
+        MergeAsync(links, keepsDeletions: false);
+
+    /// <summary>One backup of changes with the same effect as several that follow each other.</summary>
+    internal static BackupLink Combine(IReadOnlyList<BackupLink> links)
+    {
+        Place[] places = [.. links.Select(link => new Place(link, 0))];
+        List<BackupSection> sections = [];
+        for (ReadOnlyMemory<byte>? start = ReadOnlyMemory<byte>.Empty; start is { } key; start = Enter(places, key.Span))
+        {
+            long? passed = places.Aggregate((long?)0, (sum, place) => sum + place.FindSection(key.Span).Section.PassedMilliseconds);
+            if (sections is not [.., var last] || last.PassedMilliseconds != passed) sections.Add(new BackupSection(key, passed));
+        }
+        return new BackupLink(MergeAsync(links, keepsDeletions: true), sections);
+    }
+
+    private static async IAsyncEnumerable<ArraySegment<BackupRow>> MergeAsync(IReadOnlyList<BackupLink> links, bool keepsDeletions)
     {
         Place[] places = [.. links.Select((link, number) => new Place(link, number))];
         try
@@ -42,7 +58,7 @@ public static class BackupChain
                 BackupRow row = place.Row;
                 if (border?.Span.SequenceCompareTo(row.Key.Span) <= 0) border = Enter(places, row.Key.Span);
                 // Of rows with the same key, that of the latest backup comes first.
-                if (row.CompareKeys(last) != 0 && !row.IsDeletion && place.PassedMilliseconds is { } passed)
+                if (row.CompareKeys(last) != 0 && (keepsDeletions || !row.IsDeletion) && place.PassedMilliseconds is { } passed)
                 {
                     page[count++] = BackupRows.Age(row, passed);
                     bytes += row.MostBytes;
@@ -83,8 +99,8 @@ public static class BackupChain
     /// <summary>How far one backup has been read.</summary>
     private sealed class Place(BackupLink link, int number) : IAsyncDisposable
     {
-        private readonly IAsyncEnumerator<ArraySegment<BackupRow>> _pages = link.Pages.GetAsyncEnumerator();
         private readonly int _number = number;
+        private IAsyncEnumerator<ArraySegment<BackupRow>>? _pages;
         private ArraySegment<BackupRow> _page;
         private int _row;
         private int _section;
@@ -107,11 +123,11 @@ public static class BackupChain
             return (all[_section], _section + 1 < all.Count ? all[_section + 1] : null);
         }
 
-        public ValueTask DisposeAsync() => _pages.DisposeAsync();
+        public ValueTask DisposeAsync() => _pages?.DisposeAsync() ?? default;
 
         private async ValueTask<bool> TurnPageAsync()
         {
-            if (!await _pages.MoveNextAsync()) return false;
+            if (!await (_pages ??= link.Pages.GetAsyncEnumerator()).MoveNextAsync()) return false;
             (_page, _row) = (_pages.Current, 0);
             return true;
         }

@@ -18,8 +18,14 @@ public sealed class ClusterChanges
         ClusterImage image, ulong earlier, IEnumerable<GroupDescriptor> descriptors, List<ChangeSummary> groups)
     {
         (_image, _earlier, _groups) = (image, earlier, groups);
+        Sections = SectionsOf(descriptors.Zip(groups));
+    }
+
+    /// <param name="groups">All groups, in key order.</param>
+    internal static List<BackupSection> SectionsOf(IEnumerable<(GroupDescriptor, ChangeSummary)> groups)
+    {
         List<BackupSection> sections = [];
-        foreach ((GroupDescriptor group, ChangeSummary changes) in descriptors.Zip(groups))
+        foreach ((GroupDescriptor group, ChangeSummary changes) in groups)
         {
             Begin(group.Start, changes.PassedMilliseconds);
             foreach (KeyRange range in changes.Ranges)
@@ -28,7 +34,7 @@ public sealed class ClusterChanges
                 if (!range.End.Span.SequenceEqual(group.End)) Begin(range.End, changes.PassedMilliseconds);
             }
         }
-        Sections = sections;
+        return sections;
 
         void Begin(ReadOnlyMemory<byte> start, long? passed)
         {
@@ -56,10 +62,5 @@ public sealed class ClusterChanges
     /// A group does not answer, or has lost its image or its changes.
     /// </exception>
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken = default) =>
-        _image.ReadGroupsAsync(_earlier, number => _groups[number] switch
-        {
-            { PassedMilliseconds: null } => MaintenanceStep.Read,
-            { Keys: 0, Ranges: [] } => null,
-            _ => MaintenanceStep.ReadChanges,
-        }, cancellationToken);
+        _image.ReadGroupsAsync(number => (_earlier, _groups[number]), cancellationToken);
 }

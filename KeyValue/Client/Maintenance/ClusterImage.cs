@@ -13,6 +13,9 @@ public sealed class ClusterImage : IAsyncDisposable
 {
     /// <summary>How long to keep trying to take an image, as a multiple of the client's timeout.</summary>
     private const int Timeouts = 4;
+
+    /// <summary>The first pages of so many groups are read at once, because most groups have few changes.</summary>
+    private const int GroupsAhead = 8;
     private static readonly TimeSpan AttemptPause = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan KeepPeriod = PinnedImages.Lifetime / 6;
 
@@ -29,7 +32,7 @@ public sealed class ClusterImage : IAsyncDisposable
     private volatile int _readGroups;
     private int _periodsWithoutPage;
 
-    private ClusterImage(KvClient client, ImageCut cut, ImageSummary[] images)
+    internal ClusterImage(KvClient client, ImageCut cut, ImageSummary[] images)
     {
         (_client, _id, _images, Moment) = (client, cut.Id, images, cut.Moment);
         _keeper = client.Time.CreateTimer(
@@ -41,8 +44,11 @@ public sealed class ClusterImage : IAsyncDisposable
     /// <summary>Names the image in <see cref="FindChangesAsync"/> of a later one.</summary>
     public ulong Id => _id;
 
-    /// <summary>Whether groups keep their images after they were read, so that tests can read them again.</summary>
+    /// <summary>Whether groups keep their images after they were read, so that they can be read again.</summary>
     internal bool IsReadAgain { get; set; }
+
+    /// <summary>Whether the groups drop their images by themselves, as they do those of marks.</summary>
+    internal bool NeedsNoDrop { get; set; }
 
     /// <summary>When the image was taken, by the client's clock.</summary>
     public DateTimeOffset Moment { get; }
@@ -62,7 +68,7 @@ public sealed class ClusterImage : IAsyncDisposable
         for (int failures = 1; ; failures++)
         {
             await client.PrepareMaintenanceAsync("A backup or restore", cancellationToken);
-            var cut = new ImageCut(client, cancellationToken);
+            var cut = new ImageCut(client, client.KnownGroups(), cancellationToken);
             try
             {
                 return new ClusterImage(client, cut, await cut.RunAsync());
@@ -83,7 +89,7 @@ public sealed class ClusterImage : IAsyncDisposable
     /// <summary>Reads all rows, by key and then by family. Call it only once.</summary>
     /// <exception cref="UnavailableException">A group does not answer, or has lost its image.</exception>
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken = default) =>
-        ReadGroupsAsync(earlier: 0, _ => MaintenanceStep.Read, cancellationToken);
+        ReadGroupsAsync(_ => (Earlier: 0, Changes: null), cancellationToken);
 
     /// <summary>Asks the groups what has changed since an earlier image; null if the nodes are too old for that.
     /// </summary>
@@ -98,29 +104,28 @@ public sealed class ClusterImage : IAsyncDisposable
         return new ClusterChanges(this, earlier, _images.Select(image => image.Descriptor), groups);
     }
 
-    /// <param name="stepOf">How to read the group with a given number; null to leave it out.</param>
+    /// <summary>Reads what each group knows to have changed, or else all its rows.</summary>
+    /// <param name="changesOf">For the group with a given number: an earlier image, and the changes since.</param>
     internal async IAsyncEnumerable<BackupRow> ReadGroupsAsync(
-        ulong earlier, Func<int, MaintenanceStep?> stepOf, [EnumeratorCancellation] CancellationToken token)
+        Func<int, (ulong Earlier, ChangeSummary? Changes)> changesOf, [EnumeratorCancellation] CancellationToken token)
     {
         // A transaction's commit record is kept until all its parts are finished. So if no group's image has a commit
         // record for a prepared part, that transaction had not committed.
         HashSet<TransactionId> committed = [.. _images.SelectMany(image => image.Committed)];
+        Queue<GroupReading> begun = [];
         List<BackupRow> rows = [];
         List<Task> drops = [];
-        foreach ((int number, ImageSummary image) in _images.Index())
+        for (int number = 0; number < _images.Length; number++)
         {
-            GroupId group = image.Descriptor.Group;
-            MaintenanceRequest? read = stepOf(number) is not { } step ? null : new MaintenanceRequest(step, _id)
-            {
-                Committed = [.. image.Prepared.Where(committed.Contains)],
-                Earlier = earlier,
-            };
-            Task<ReadOnlyMemory<byte>>? next = read is null ? null : ReadPageAsync(group, read, token);
+            for (int ahead = number + begun.Count; ahead < _images.Length && begun.Count < GroupsAhead; ahead++)
+                begun.Enqueue(BeginReading(_images[ahead], changesOf(ahead), committed, token));
+            (GroupId group, MaintenanceRequest read, Task<ReadOnlyMemory<byte>>? next, long left) = begun.Dequeue();
             while (next is not null && await next is { IsEmpty: false } page)
             {
                 rows.Clear();
                 while (!page.IsEmpty) rows.Add(BackupRow.Take(ref page));
-                next = ReadPageAsync(group, read! with { After = new(rows[^1].Key, rows[^1].Family) }, token);
+                next = (left -= rows.Count) == 0 ? null
+                    : ReadPageAsync(group, read with { After = new(rows[^1].Key, rows[^1].Family) }, token);
                 foreach (BackupRow row in rows) yield return row;
             }
             if (IsReadAgain) continue;
@@ -133,7 +138,22 @@ public sealed class ClusterImage : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _keeper.DisposeAsync();
-        await TellUnreadAsync(MaintenanceStep.Drop);
+        if (!NeedsNoDrop) await TellUnreadAsync(MaintenanceStep.Drop);
+    }
+
+    private GroupReading BeginReading(
+        ImageSummary image, (ulong Earlier, ChangeSummary? Changes) since, HashSet<TransactionId> committed, CancellationToken token)
+    {
+        GroupId group = image.Descriptor.Group;
+        var read = new MaintenanceRequest(since.Changes?.PassedMilliseconds is null ? MaintenanceStep.Read : MaintenanceStep.ReadChanges, _id)
+        {
+            Committed = [.. image.Prepared.Where(committed.Contains)],
+            Earlier = since.Earlier,
+        };
+        long rows = since.Changes is { PassedMilliseconds: not null, Ranges: [], Keys: < ChangeSummary.Many and var keys }
+            ? keys
+            : long.MaxValue;
+        return new GroupReading(group, read, rows == 0 ? null : ReadPageAsync(group, read, token), rows);
     }
 
     private Task KeepAsync() => Interlocked.Increment(ref _periodsWithoutPage) * KeepPeriod < LongestStall
@@ -156,4 +176,7 @@ public sealed class ClusterImage : IAsyncDisposable
             throw new UnavailableException($"Not all rows could be read ({failure.Message}). Run the command again.");
         }
     }
+
+    /// <param name="Rows">How many there are; the largest number if only an empty page shows the end.</param>
+    private readonly record struct GroupReading(GroupId Group, MaintenanceRequest Read, Task<ReadOnlyMemory<byte>>? FirstPage, long Rows);
 }

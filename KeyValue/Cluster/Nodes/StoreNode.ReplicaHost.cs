@@ -68,6 +68,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     OwnReplica? IReplicaHost.FindOwn(GroupId group) => FindOwn(group);
 
+    IReadOnlyList<Replica> IReplicaHost.OpenReplicas => Replicas;
+
     int IReplicaHost.Level => Ranges.Level;
 
     void IReplicaHost.LearnLevel(int level) => LearnLevel(level);

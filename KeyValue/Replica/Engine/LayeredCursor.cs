@@ -30,6 +30,15 @@ internal sealed class LayeredCursor : IRowCursor
         return Settle(isForward: true);
     }
 
+    /// <remarks>A row that has changed lately is found without the disk.</remarks>
+    public bool Find(ReadOnlySpan<byte> key)
+    {
+        foreach (IRowCursor layer in _layers)
+            if (layer.Find(key)) return (_current = layer.Header == ChangedRows.Tombstone ? null : layer) is not null;
+        _current = null;
+        return false;
+    }
+
     public bool SeekBefore(ReadOnlySpan<byte> key)
     {
         for (int i = 0; i < _layers.Length; i++) _isOnRow[i] = _layers[i].SeekBefore(key);

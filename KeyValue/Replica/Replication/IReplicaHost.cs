@@ -91,6 +91,8 @@ internal interface IReplicaHost
     /// <summary>The replica of a group that is open on this node, or null.</summary>
     Replica? Find(GroupId group);
 
+    IReadOnlyList<Replica> OpenReplicas { get; }
+
     /// <summary>
     /// The cluster's <see cref="FeatureLevel"/>, as far as this node knows. No group may have a higher level.
     /// </summary>

@@ -68,7 +68,7 @@ public sealed partial class Replica
         bool isSplitOff = own.Base is not null && storage.Recovered.Snapshot is null;
         var replica = new Replica(host, storage, core, state, scheduler, isSplitOff) { AwaitsBase = awaitsBase };
         if (isSplitOff && own.Base!.Changes is { } changes) replica._changes.Restart(changes);
-        if (isSplitOff) replica.Maintenance.Changed.Inherit(own.Base!.Periods);
+        if (isSplitOff) replica.Maintenance.InheritChanges(own.Base!);
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
             replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval,
                 peersStartSoon: isSplitOff && state.Rows.OnDisk is not null);

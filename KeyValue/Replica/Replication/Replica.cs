@@ -226,6 +226,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         if (request.Kind == RequestKind.Administer) return Host.AdministerAsync(this, request);
         // A removed node gets no more updates, so its data may be old.
         if (Host.IsDismissed && Report is null) return Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+        if (LogEndsRequest.FindNode(request) is not null) return Task.FromResult(Maintenance.DescribeLogEnds());
         bool usesReserve = request.Kind == RequestKind.WriteFromReserve;
         if (usesReserve) request = request with { Kind = RequestKind.Write };
         return request.Kind is RequestKind.Write or RequestKind.Restore

@@ -38,6 +38,15 @@ internal enum MaintenanceStep : byte
 
     /// <summary>Like <see cref="Read"/>, for what has changed since an earlier image.</summary>
     ReadChanges = 11,
+
+    /// <summary>Like <see cref="Pin"/>, for continuous backups.</summary>
+    Mark = 12,
+
+    /// <summary>Answered by a <see cref="MarkSummary"/>.</summary>
+    DescribeMark = 13,
+
+    /// <summary>Asks for <see cref="NoteKind.Seal"/>. Only a later mark shows whether that has taken effect.</summary>
+    Seal = 14,
 }
 
 /// <summary>
@@ -48,6 +57,9 @@ internal enum MaintenanceStep : byte
 internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
 {
     public GroupId[] Groups { get; init; } = [];
+
+    /// <summary>In the Mark step, the image that was shipped last for each of <see cref="Groups"/>.</summary>
+    public ulong[] Shipped { get; init; } = [];
 
     /// <summary>
     /// The prepared transactions that count as committed, so that the rows returned include their writes.
@@ -71,10 +83,18 @@ internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
         ulong earlier = 0;
         if (step >= (byte)MaintenanceStep.DescribeChanges && !reader.TryUInt64(out earlier)) return null;
         List<GroupId> groups = [];
-        while (reader.TryUInt32(out uint group)) groups.Add(new GroupId(group));
+        List<ulong> shipped = [];
+        while (reader.TryUInt32(out uint group))
+        {
+            groups.Add(new GroupId(group));
+            if (step != (byte)MaintenanceStep.Mark) continue;
+            if (!reader.TryUInt64(out ulong image)) return null;
+            shipped.Add(image);
+        }
         return !reader.IsAtEnd ? null : new MaintenanceRequest((MaintenanceStep)step, id)
         {
             Groups = [.. groups],
+            Shipped = [.. shipped],
             Committed = committed,
             After = new ChangedKey(key.ToArray(), (ColumnFamily)family),
             Earlier = earlier,
@@ -90,7 +110,11 @@ internal sealed record MaintenanceRequest(MaintenanceStep Step, ulong Id = 0)
         buffer.Byte((byte)After.Family);
         TransactionIds.Write(buffer, Committed);
         if (Step >= MaintenanceStep.DescribeChanges) buffer.UInt64(Earlier);
-        foreach (GroupId group in Groups) buffer.UInt32(group.Value);
+        foreach ((int i, GroupId group) in Groups.Index())
+        {
+            buffer.UInt32(group.Value);
+            if (Step == MaintenanceStep.Mark) buffer.UInt64(Shipped[i]);
+        }
         return new GroupRequest(RequestKind.Maintain, buffer.ToArray());
     }
 }

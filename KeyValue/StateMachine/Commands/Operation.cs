@@ -70,8 +70,8 @@ public enum OperationKind : byte
     Resolve = 20,
 
     /// <summary>
-    /// Tells all replicas to keep an image of their state at this entry, or to compare that state. It changes nothing,
-    /// has no session and is alone in its batch.
+    /// Tells all replicas to keep an image of their state at this entry, or does what another
+    /// <see cref="NoteKind"/> says. It changes no row, has no session and is alone in its batch.
     /// </summary>
     Note = 21,
 

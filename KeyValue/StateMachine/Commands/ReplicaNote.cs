@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a <see cref="ReplicaNote"/> asks of every replica. Stored and sent as one byte.</summary>
@@ -22,14 +24,32 @@ internal enum NoteKind : byte
 
     /// <summary>The content is the totals of those rows as they were at the <see cref="BeginCount"/> note.</summary>
     Counted = 7,
+
+    /// <summary>
+    /// Like <see cref="Pin"/>, for continuous backups. The content is the id of the image that was shipped last.
+    /// </summary>
+    Mark = 8,
+
+    /// <summary>Sets <see cref="GroupState.IsSealed"/>. No other note changes the state.</summary>
+    Seal = 9,
 }
 
 /// <summary>The content of <see cref="OperationKind.Note"/>.</summary>
 /// <param name="Image">The id of the image, or of the count.</param>
 internal readonly record struct ReplicaNote(NoteKind Kind, ulong Image = 0)
 {
-    /// <summary>Only the notes of a count have one.</summary>
+    /// <summary>Only the kinds from <see cref="NoteKind.BeginCount"/> on have one.</summary>
     public ReadOnlyMemory<byte> Content { get; init; }
+
+    /// <summary>The content of a <see cref="NoteKind.Mark"/>.</summary>
+    public ulong Shipped => BinaryPrimitives.TryReadUInt64LittleEndian(Content.Span, out ulong image) ? image : 0;
+
+    public static ReplicaNote Mark(ulong image, ulong shipped)
+    {
+        byte[] content = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(content, shipped);
+        return new ReplicaNote(NoteKind.Mark, image) { Content = content };
+    }
 
     /// <summary>Reads the fields after the operation's kind byte.</summary>
     public static bool TryRead(scoped ref ByteReader reader, out ReplicaNote note)

@@ -17,6 +17,9 @@ internal interface IRowCursor : IDisposable
     /// <summary>Goes to the first key that is not below the given one.</summary>
     bool SeekAtOrAfter(ReadOnlySpan<byte> key);
 
+    /// <summary>Goes to the row with a key; false if there is none. Only a seek may follow.</summary>
+    bool Find(ReadOnlySpan<byte> key) => SeekAtOrAfter(key) && Key.Span.SequenceEqual(key);
+
     /// <summary>Goes to the last key below the given one, or to the last of all if that is empty.</summary>
     bool SeekBefore(ReadOnlySpan<byte> key);
 

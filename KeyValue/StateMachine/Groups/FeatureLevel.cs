@@ -30,6 +30,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Snapshots with several chunks in flight and the checksum at the end, and fills from a backup.</summary>
     public const int Bulk = 3;
 
+    /// <summary>The marks and the seal of continuous backups.</summary>
+    public const int Shipping = 3;
+
     /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.

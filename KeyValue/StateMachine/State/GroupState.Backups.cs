@@ -28,9 +28,9 @@ public sealed partial class GroupState
         Parse(bytes, out AnswerStatus status);
         answers?.Add(status);
         var reader = new ByteReader(bytes[1..]);
-        return status == AnswerStatus.Ok && ReplicaNote.TryRead(ref reader, out ReplicaNote note)
-            ? new EntryEffects(0, Note: note)
-            : default;
+        if (status != AnswerStatus.Ok || !ReplicaNote.TryRead(ref reader, out ReplicaNote note)) return default;
+        if (note.Kind == NoteKind.Seal) Seal();
+        return new EntryEffects(0, Note: note);
     }
 
     private AnswerStatus RaiseVersions(in ParsedOperation raise)

@@ -12,7 +12,7 @@ public sealed partial class GroupState
     internal AnswerStatus? FindRefusal(RowFill fill)
     {
         if (Level.Number < FeatureLevel.Bulk) return AnswerStatus.Malformed;
-        if (IsFrozen) return AnswerStatus.Frozen;
+        if (IsFrozen || IsSealed) return AnswerStatus.Frozen;
         if (!Descriptor.ContainsRange(fill.Range.Start.Span, fill.Range.End.Span)) return AnswerStatus.WrongRange;
         if (HasRestoreEnded(fill.BaseVersion)) return AnswerStatus.Mismatch;
         for (int i = 0; i < IRows.Families; i++)

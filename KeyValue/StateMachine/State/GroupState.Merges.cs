@@ -28,6 +28,7 @@ public sealed partial class GroupState
         long head = SnapshotFormat.PreambleBytes + Block(Descriptor.RangeOnly.Encode()) + Block(Limits.Encode())
             + SnapshotFormat.HeadNumbersBytes + (SnapshotFormat.ForgottenBytes * _sessions.Forgotten.Count);
         if (format.HasVersions) head += SnapshotFormat.VersionBytes + Block(Level.Encode());
+        if (IsSealed) head++;
         long sessions = 0;
         foreach (Session session in _sessions.All)
             sessions += SnapshotFormat.SessionBytes + (format.KeptBytes * session.KeptCount) + session.KeptBytes;
@@ -179,6 +180,7 @@ public sealed partial class GroupState
             Transactions.Add(
                 source.Transactions.Snapshot().Shift(GroupTimeMilliseconds - source.GroupTimeMilliseconds));
         foreach ((GroupId group, uint newest) in source._sessions.Forgotten) _sessions.Forget(group, newest);
+        IsSealed |= source.IsSealed;
         Raise(source.Level, Faults.Has(FaultPoint.VersionRepeatsAfterMerge) ? 0 : source._lastVersion);
         Change(Descriptor with
         {

@@ -20,6 +20,7 @@ public sealed partial class GroupState
             Merges = snapshot.Merges,
             Level = snapshot.Level,
             _lastVersion = snapshot.LastVersion,
+            IsSealed = snapshot.IsSealed,
         };
         foreach ((GroupId group, uint newest) in snapshot.Forgotten) state._sessions.Forget(group, newest);
         foreach (Session session in snapshot.Sessions) state._sessions.Add(session);
@@ -54,6 +55,8 @@ public sealed partial class GroupState
 
         public void SetLevel(FeatureLevel level, ulong lastVersion) =>
             (State.Level, State._lastVersion) = (level, lastVersion);
+
+        public void Seal() => State.IsSealed = true;
 
         public void Add(MergeState merges) => State.Merges = merges;
 

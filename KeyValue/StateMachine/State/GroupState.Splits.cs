@@ -59,6 +59,6 @@ public sealed partial class GroupState
         return new GroupStateSnapshot(descriptor, Limits, default, GroupTimeMilliseconds, nextSession: 1, sessions,
             _sessions.TakeStamp(), rows, memoryBytes, [.. _sessions.Forgotten], MergeState.None, Level,
             Faults.Has(FaultPoint.VersionRepeatsAfterSplit) ? FirstVersion : _lastVersion,
-            SplitTransactions(descriptor));
+            SplitTransactions(descriptor), IsSealed);
     }
 }

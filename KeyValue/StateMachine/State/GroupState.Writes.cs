@@ -9,6 +9,7 @@ public sealed partial class GroupState
     {
         ParsedOperation operation = Parse(bytes, out AnswerStatus status);
         if (status != AnswerStatus.Ok) return status;
+        if (IsSealed && RefusesSealed(in operation)) return AnswerStatus.Frozen;
         switch (operation.Kind)
         {
             case OperationKind.Batch:

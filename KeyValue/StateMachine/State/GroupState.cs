@@ -160,7 +160,7 @@ public sealed partial class GroupState : IDisposable
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSnapshot) ? [] : [.. _sessions.All];
         return new GroupStateSnapshot(Descriptor, Limits, LastApplied, GroupTimeMilliseconds, _sessions.NextNumber,
             sessions, _sessions.TakeStamp(), rows, MemoryBytes, [.. _sessions.Forgotten], Merges, Level,
-            _lastVersion, Transactions.Snapshot());
+            _lastVersion, Transactions.Snapshot(), IsSealed);
     }
 
     private void ApplyConfiguration(in LogEntry entry)

@@ -131,7 +131,8 @@ public sealed partial class GroupStateDecoder
         List<(GroupId Group, uint Newest)> forgotten = ReadForgotten(ref reader);
         MergeState merges = ReadMerges(ref reader);
         (FeatureLevel level, ulong lastVersion) = ReadLevel(ref reader);
-        if (!read || !reader.IsAtEnd) throw Malformed("its header has the wrong length");
+        bool isSealed = _format.HasVersions && reader.Rest is [SnapshotFormat.Sealed];
+        if (!read || !(reader.IsAtEnd || isSealed)) throw Malformed("its header has the wrong length");
         if (StoreLimits.Decode(limits) != _limits)
             throw Malformed("its limits differ from this cluster's");
         if (time > long.MaxValue || nextSession == 0 || _sessionsLeft > (uint)_limits.MaxSessions)
@@ -140,6 +141,7 @@ public sealed partial class GroupStateDecoder
             new EntryId(new Term(term), new LogIndex(index)), (long)time, nextSession, _rows, Faults);
         foreach ((GroupId group, uint newest) in forgotten) _state.Forget(group, newest);
         _state.SetLevel(level, lastVersion);
+        if (isSealed) _state.Seal();
         _state.Add(merges);
         _part = _partsLeft > 0 ? Part.Incoming : AfterIncoming;
     }

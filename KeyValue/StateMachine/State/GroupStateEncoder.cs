@@ -147,6 +147,7 @@ public sealed class GroupStateEncoder : IDisposable
             _scratch.Block(_snapshot.Level.Encode());
             _scratch.UInt64(_snapshot.LastVersion);
         }
+        if (_snapshot.IsSealed) _scratch.Byte(SnapshotFormat.Sealed);
         _scratch.PatchUInt32(8, (uint)(_scratch.Length - SnapshotFormat.PreambleBytes));
         _numbers = _scratch.WrittenMemory;
     }

@@ -13,7 +13,7 @@ public sealed class GroupStateSnapshot : IDisposable
     internal GroupStateSnapshot(GroupDescriptor descriptor, StoreLimits limits, EntryId lastApplied,
         long groupTimeMilliseconds, uint nextSession, Session[] sessions, long stamp, IRowView rows,
         long memoryBytes, KeyValuePair<GroupId, uint>[] forgotten, MergeState merges, FeatureLevel level,
-        ulong lastVersion, TransactionsSnapshot transactions)
+        ulong lastVersion, TransactionsSnapshot transactions, bool isSealed)
     {
         Descriptor = descriptor;
         Limits = limits;
@@ -29,6 +29,7 @@ public sealed class GroupStateSnapshot : IDisposable
         Level = level;
         LastVersion = lastVersion;
         Transactions = transactions;
+        IsSealed = isSealed;
     }
 
     public GroupDescriptor Descriptor { get; }
@@ -58,8 +59,8 @@ public sealed class GroupStateSnapshot : IDisposable
     /// </summary>
     internal ChangeRing? Changes { get; set; }
 
-    /// <summary>Like <see cref="Changes"/>, for backups.</summary>
-    internal ChangePeriod[] Periods { get; set; } = [];
+    /// <summary>Like <see cref="Changes"/>, for backups and for continuous backups.</summary>
+    internal (ChangePeriod[] Backups, ChangePeriod[] Shipping) Periods { get; set; } = ([], []);
 
     /// <summary>
     /// For each group that opened sessions, the highest session number that was used and has since expired.
@@ -75,13 +76,16 @@ public sealed class GroupStateSnapshot : IDisposable
 
     internal TransactionsSnapshot Transactions { get; }
 
+    /// <inheritdoc cref="GroupState.IsSealed"/>
+    internal bool IsSealed { get; }
+
     /// <summary>
     /// This snapshot without the parts that can still change in a frozen group: its log position, members and merge
     /// state. The result shares this snapshot's rows, and needs no disposal of its own.
     /// </summary>
     internal GroupStateSnapshot ForMerge() => new(Descriptor.RangeOnly, Limits, default, GroupTimeMilliseconds,
         NextSession, Sessions, Stamp, Rows, MemoryBytes, Forgotten, MergeState.None, Level, LastVersion,
-        Transactions);
+        Transactions, IsSealed);
 
     /// <summary>CRC-32C of the encoded content: equal on all replicas that applied the same entries. Reads
     /// everything.</summary>

@@ -3,13 +3,20 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The rows of a group's image that may differ from an earlier image. Any thread may read them.</summary>
 internal sealed class ImageChanges
 {
+    /// <summary>A page ends after so many bytes of unchanged rows, so that it does not take long.</summary>
+    private const int MostPassedBytes = 4 << 20;
+
     private readonly ChangedKey[] _keys;
     private readonly KeyRange[] _ranges;
     private readonly long _passedMilliseconds;
 
+    // If set, the rows with a higher version have changed too.
+    private readonly ulong? _knownUpTo;
+
     private ImageChanges(GroupStateSnapshot image, ChangePeriod[] periods)
     {
         _passedMilliseconds = image.GroupTimeMilliseconds - periods[0].StartMilliseconds;
+        _knownUpTo = Array.Find(periods, period => !period.ListsAll)?.StartVersion;
         _ranges = Unite(periods.SelectMany(period => period.Ranges), image.Descriptor);
         // A backup counts the prepared writes of committed transactions, although the rows do not have them yet.
         IEnumerable<ChangedKey> prepared = image.Transactions.All.OfType<PreparedPart>()
@@ -28,7 +35,7 @@ internal sealed class ImageChanges
             : null;
 
     public ChangeSummary Summarize(long keyValueBytes) =>
-        new(keyValueBytes, _passedMilliseconds, _keys.Length, _ranges);
+        new(keyValueBytes, _passedMilliseconds, _knownUpTo is null ? _keys.Length : ChangeSummary.Many, _ranges);
 
     /// <summary>
     /// Like <see cref="ImagePage.Read"/>. The page holds all rows of the changed ranges, and outside these a row or a
@@ -38,6 +45,7 @@ internal sealed class ImageChanges
     {
         using var page = new ImagePage(image);
         int found = Array.BinarySearch(_keys, after, ChangedKey.Order), next = found >= 0 ? found + 1 : ~found;
+        if (_knownUpTo is not null) return ScanPage(image, page, after, next);
         foreach (KeyRange range in _ranges)
         {
             if (!range.End.IsEmpty && range.End.Span.SequenceCompareTo(after.Key.Span) <= 0) continue;
@@ -45,6 +53,31 @@ internal sealed class ImageChanges
                 if (!page.TryAdd(_keys[next])) return page.Bytes;
             if (!page.TryAdd(range, after)) return page.Bytes;
             while (next < _keys.Length && range.Contains(_keys[next].Key.Span)) next++;
+        }
+        while (next < _keys.Length && page.TryAdd(_keys[next])) next++;
+        return page.Bytes;
+    }
+
+    /// <summary>Looks at every row. A page may end with an unchanged row, after which the next one continues.</summary>
+    /// <param name="next">The first of the listed keys that is not read yet.</param>
+    private ReadOnlyMemory<byte> ScanPage(GroupStateSnapshot image, ImagePage page, ChangedKey after, int next)
+    {
+        using var walk = new RowWalk(image.Rows);
+        (int range, long passed) = (0, 0);
+        for (bool found = ImagePage.Seek(walk, after.Key.Span, after); found; found = walk.MoveNext())
+        {
+            var row = new ChangedKey(walk.Row.Key, walk.Family);
+            for (; next < _keys.Length && ChangedKey.Order.Compare(_keys[next], row) < 0; next++)
+                if (!page.TryAdd(_keys[next])) return page.Bytes;
+            while (range < _ranges.Length && _ranges[range].End.Span is [_, ..] end && end.SequenceCompareTo(row.Key.Span) <= 0)
+                range++;
+            bool isListed = next < _keys.Length && ChangedKey.Order.Compare(_keys[next], row) == 0;
+            if (isListed) next++;
+            bool hasChanged = isListed || walk.Row.Header.Version > _knownUpTo
+                || (range < _ranges.Length && _ranges[range].Contains(row.Key.Span));
+            if (!hasChanged) passed += row.Key.Length + walk.Row.Value.Length;
+            bool endsPage = passed > MostPassedBytes;
+            if (((hasChanged || endsPage) && !page.TryAdd(walk)) || endsPage) return page.Bytes;
         }
         while (next < _keys.Length && page.TryAdd(_keys[next])) next++;
         return page.Bytes;

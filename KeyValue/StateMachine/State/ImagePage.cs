@@ -19,15 +19,25 @@ internal sealed class ImagePage(GroupStateSnapshot image) : IDisposable
         return page.Bytes;
     }
 
+    /// <summary>Goes to the first row from a key on that comes after a row that was read.</summary>
+    public static bool Seek(RowWalk walk, ReadOnlySpan<byte> start, ChangedKey after)
+    {
+        bool found = walk.Seek(start);
+        while (found && walk.Family <= after.Family && after.Key.Span.SequenceEqual(walk.Row.Key.Span))
+            found = walk.MoveNext();
+        return found;
+    }
+
+    /// <summary>Adds the row that a walk is on; false if the page is full.</summary>
+    public bool TryAdd(RowWalk walk) => TryAdd(RowAt(walk.Row, walk.Family));
+
     /// <summary>Adds the rows of a range that come after a key; false if the page is full before its end.</summary>
     public bool TryAdd(KeyRange range, ChangedKey after)
     {
         using var walk = new RowWalk(image.Rows);
-        bool found = walk.Seek(range.Contains(after.Key.Span) ? after.Key.Span : range.Start.Span);
-        while (found && walk.Family <= after.Family && after.Key.Span.SequenceEqual(walk.Row.Key.Span))
-            found = walk.MoveNext();
+        bool found = Seek(walk, range.Contains(after.Key.Span) ? after.Key.Span : range.Start.Span, after);
         for (; found && range.Contains(walk.Row.Key.Span); found = walk.MoveNext())
-            if (!TryAdd(RowAt(walk.Row, walk.Family))) return false;
+            if (!TryAdd(walk)) return false;
         return true;
     }
 
@@ -35,7 +45,7 @@ internal sealed class ImagePage(GroupStateSnapshot image) : IDisposable
     public bool TryAdd(ChangedKey key)
     {
         IRowCursor cursor = _cursors[(int)key.Family] ??= image.Rows.Cursor(key.Family);
-        return TryAdd(cursor.SeekAtOrAfter(key.Key.Span) && cursor.Key.Span.SequenceEqual(key.Key.Span)
+        return TryAdd(cursor.Find(key.Key.Span)
             ? RowAt(cursor, key.Family)
             : new BackupRow(key.Family, key.Key, default, Version: 0, TimeToLiveMilliseconds: 0));
     }

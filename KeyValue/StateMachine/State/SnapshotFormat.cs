@@ -26,6 +26,9 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Version">The format version of the content.</param>
 internal sealed record SnapshotFormat(uint Version)
 {
+    /// <summary>Only the head of a sealed group ends with this byte.</summary>
+    public const byte Sealed = 1;
+
     public const uint Magic = 0x5347524F;
     public const uint EndMagic = 0x454E4F44;
 

@@ -4,10 +4,11 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Remembers which keys have changed since the last few backups, so that the next one reads only those. It begins with
-/// the first image that the replica pins, and forgets the oldest periods when they take too much memory. Used only
-/// within the replica's turn.
+/// the first image that the replica pins. When they take too much memory, it forgets the keys that the rows' versions
+/// show, and then the oldest periods. Used only within the replica's turn.
 /// </summary>
-internal sealed class ChangedKeys(Replica replica)
+/// <param name="needsOldest">Whether the next backup builds on the oldest period, however many there are.</param>
+internal sealed class ChangedKeys(Replica replica, bool needsOldest)
 {
     /// <summary>Every attempt of a backup begins a period, also one that fails.</summary>
     private const int MostPeriods = 16;
@@ -34,6 +35,13 @@ internal sealed class ChangedKeys(Replica replica)
         return ended;
     }
 
+    /// <summary>Forgets the changes before an image, if it knows that image.</summary>
+    public void ForgetBefore(ulong image)
+    {
+        _periods.RemoveRange(0, Math.Max(0, _periods.FindIndex(period => period.Image == image)));
+        Recount();
+    }
+
     /// <summary>Begins with the periods of the group that this one was split from.</summary>
     public void Inherit(ChangePeriod[] periods)
     {
@@ -44,8 +52,7 @@ internal sealed class ChangedKeys(Replica replica)
     public void Clear()
     {
         _periods.Clear();
-        _ended = default;
-        Account();
+        Recount();
     }
 
     public void NoteApplied(RowChanges entry, in EntryEffects effects)
@@ -62,9 +69,10 @@ internal sealed class ChangedKeys(Replica replica)
         {
             RowChange change = entry.All[i];
             if (change.Value is not null || !replica.Faults.Has(FaultPoint.DeletionHiddenFromBackups))
-                present.Add(change.Family, change.Key.Span);
+                present.Add(in change);
         }
-        foreach (KeyRange range in entry.Cleared) present.Add(range);
+        foreach (KeyRange range in entry.Cleared)
+            if (!replica.Faults.Has(FaultPoint.RangeDeleteHiddenFromBackups)) present.Add(range);
         if (effects.MergeStep == OperationKind.TakeOver && replica.State.TakenOver is { } taken
             && !replica.Faults.Has(FaultPoint.MergeHiddenFromBackups))
             present.Add(new KeyRange(taken.Start, taken.End));
@@ -74,24 +82,33 @@ internal sealed class ChangedKeys(Replica replica)
     private void Restart(ChangePeriod[] ended, ulong? image)
     {
         _periods.Clear();
-        _periods.AddRange([.. ended, new ChangePeriod(image, replica.State.GroupTimeMilliseconds)]);
-        _ended = (ended.Sum(period => period.MemoryBytes), ended.Sum(period => period.Count));
+        _periods.AddRange(needsOldest && ended is [var oldest, var second, .. var rest] && ended.Length >= MostPeriods
+            ? [oldest.Join(second), .. rest]
+            : ended);
+        _periods.Add(new ChangePeriod(image, replica.State.GroupTimeMilliseconds, (ulong)replica.State.LastVersion));
+        Recount();
         Trim();
     }
 
     private void Trim()
     {
         Account();
-        // A period that began with a split is of use only behind one that began with an image.
-        while (IsOn && (_periods[0].Image is null || _periods.Count > MostPeriods
-            || _ended.Count + _periods[^1].Count > MostKeys || replica.Host.KeepsTooManyKeys(_notedBytes)))
+        while (IsOn)
         {
-            _ended = _periods is [var oldest, _, ..]
-                ? (_ended.Bytes - oldest.MemoryBytes, _ended.Count - oldest.Count)
-                : default;
-            _periods.RemoveAt(0);
-            Account();
+            // A period that began with a split is of use only behind one that began with an image.
+            bool isUseless = _periods[0].Image is null || _periods.Count > MostPeriods;
+            if (!isUseless && _ended.Count + _periods[^1].Count <= MostKeys && !replica.Host.KeepsTooManyKeys(_notedBytes)) return;
+            if (!isUseless && _periods.FindIndex(period => period.ListsAll) is >= 0 and var full)
+                _periods[full] = _periods[full].Shrink();
+            else _periods.RemoveAt(0);
+            Recount();
         }
+    }
+
+    private void Recount()
+    {
+        _ended = (_periods.SkipLast(1).Sum(period => period.MemoryBytes), _periods.SkipLast(1).Sum(period => period.Count));
+        Account();
     }
 
     private void Account()

@@ -10,7 +10,14 @@ internal sealed class PinnedImages(Replica replica)
     /// <summary>An image is dropped when its backup has not asked to keep it for this long.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
+    /// <summary>The image of a mark gets no <see cref="NoteKind.Drop"/>. It lasts until its backup would have asked to keep it.
+    /// </summary>
+    private static readonly TimeSpan MarkLifetime = Lifetime / 4;
+
     private readonly Dictionary<ulong, Image> _images = [];
+
+    // The last two marks, unless they were asked to be kept. The earlier one may be that of a silo which is being replaced.
+    private readonly List<ulong> _marks = [];
 
     public int Count => _images.Count;
 
@@ -23,11 +30,28 @@ internal sealed class PinnedImages(Replica replica)
         Keep(id);
     }
 
-    public void Keep(ulong id) => _images.GetValueOrDefault(id)?.Expiry.Set(Lifetime, () => Drop(id));
+    /// <param name="shipped">The image that the destination has. Neither it nor the changes before it are needed.</param>
+    public void Mark(ulong id, ulong shipped)
+    {
+        if (Contains(id)) return;
+        if (_marks.Contains(shipped)) Drop(shipped);
+        if (_marks is [var oldest, _]) Drop(oldest);
+        replica.Maintenance.Unshipped.ForgetBefore(shipped);
+        _images.Add(id, new Image(replica.State.Snapshot(), replica.Maintenance.Unshipped.Mark(id), new(replica)));
+        _images[id].Expiry.Set(MarkLifetime, () => Drop(id));
+        _marks.Add(id);
+    }
+
+    public void Keep(ulong id)
+    {
+        _marks.Remove(id);
+        _images.GetValueOrDefault(id)?.Expiry.Set(Lifetime, () => Drop(id));
+    }
 
     public void Drop(ulong id)
     {
         if (!_images.Remove(id, out Image? image)) return;
+        _marks.Remove(id);
         image.Expiry.Cancel();
         image.Release();
     }
@@ -39,10 +63,16 @@ internal sealed class PinnedImages(Replica replica)
 
     public byte[] Describe(ulong id) => ImageSummary.Of(_images[id].State).Encode();
 
-    public byte[] DescribeChanges(MaintenanceRequest request)
+    public ChangeSummary DescribeChanges(MaintenanceRequest request)
     {
         long bytes = _images[request.Id].State.Rows.KeyValueBytes;
-        return (FindChanges(request)?.Summarize(bytes) ?? new ChangeSummary(bytes, null, 0, [])).Encode();
+        return FindChanges(request)?.Summarize(bytes) ?? new ChangeSummary(bytes, null, 0, []);
+    }
+
+    public MarkSummary DescribeMark(MaintenanceRequest request)
+    {
+        GroupStateSnapshot state = _images[request.Id].State;
+        return new(ImageSummary.Of(state), DescribeChanges(request), state.LastApplied.Index, state.GroupTimeMilliseconds, state.IsSealed);
     }
 
     /// <summary>Whether a request for rows can be answered. A new leader may not know the changes.</summary>

@@ -6,11 +6,24 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Serves the steps of backups, restores and comparisons. Used only within the replica's turn.</summary>
 internal sealed class ReplicaMaintenance(Replica replica)
 {
+    private long _logEnd = -1;
+
     public WriteHold Hold { get; } = new(replica);
 
     public PinnedImages Images { get; } = new(replica);
 
-    public ChangedKeys Changed { get; } = new(replica);
+    public ChangedKeys Changed { get; } = new(replica, needsOldest: false);
+
+    /// <summary>Continuous backups have periods of their own, because they would crowd out those of other backups.</summary>
+    public ChangedKeys Unshipped { get; } = new(replica, needsOldest: true);
+
+    public bool TracksChanges => Changed.IsOn || Unshipped.IsOn;
+
+    /// <summary>
+    /// The index of the log's last entry after the last turn; null if this replica cannot vouch for it. Any thread may read it.
+    /// </summary>
+    /// <remarks>Invariant: an entry counts here before this replica acknowledges it, which takes a later turn.</remarks>
+    public LogIndex? LogEnd => Volatile.Read(ref _logEnd) is >= 0 and var end ? new LogIndex((ulong)end) : null;
 
     public DigestExchange Digests { get; } = new(replica);
 
@@ -38,7 +51,8 @@ internal sealed class ReplicaMaintenance(Replica replica)
             replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
         }
         else if (!CanPropose) SendElsewhere(input);
-        else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin) _ = TellLeadersAsync(input, request);
+        else if (request.Step is MaintenanceStep.Hold or MaintenanceStep.Pin or MaintenanceStep.Mark)
+            _ = TellLeadersAsync(input, request);
         else if (Images.CanRead(request) && replica.State.Rows.OnDisk is { } disk)
             _ = AnswerPageAsync(input, Images.ReadAsync(request, disk));
         else if (FindAnswer(request) is { } reply) replica.Answer(input, reply);
@@ -50,11 +64,45 @@ internal sealed class ReplicaMaintenance(Replica replica)
         switch (note.Kind)
         {
             case NoteKind.Pin: Images.Pin(note.Image); break;
+            case NoteKind.Mark: Images.Mark(note.Image, note.Shipped); break;
             case NoteKind.Keep: Images.Keep(note.Image); break;
             case NoteKind.Drop: Images.Drop(note.Image); break;
             case NoteKind.Compare: Digests.Begin(); break;
         }
     }
+
+    /// <summary>Another process may have taken over a slot's storage, and have extended the log there.</summary>
+    public void EndTurn() => Volatile.Write(ref _logEnd,
+        replica.AwaitsBase || replica.StopReason is not null || replica.Host.Storage.NeedsConfirming
+            ? -1
+            : (long)replica.Core.LastEntry.Index.Value);
+
+    public void NoteApplied(RowChanges entry, in EntryEffects effects)
+    {
+        Changed.NoteApplied(entry, effects);
+        Unshipped.NoteApplied(entry, effects);
+    }
+
+    /// <param name="start">The state with which this replica was split off.</param>
+    public void InheritChanges(GroupStateSnapshot start)
+    {
+        Changed.Inherit(start.Periods.Backups);
+        Unshipped.Inherit(start.Periods.Shipping);
+    }
+
+    /// <inheritdoc cref="ChangedKeys.Clear"/>
+    public void ForgetChanges()
+    {
+        Changed.Clear();
+        Unshipped.Clear();
+    }
+
+    /// <summary>Answers a <see cref="LogEndsRequest"/> outside any turn, so that no replica wakes.</summary>
+    public GroupReply DescribeLogEnds() => Answer(LogEndsRequest.Encode(
+        from open in replica.Host.OpenReplicas
+        let end = open.Maintenance.LogEnd
+        where end is not null
+        select new LogEnd(open.Group, open.Id, end.Value)));
 
     public void Stop() => Hold.Release();
 
@@ -62,7 +110,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
     public void Release()
     {
         Images.DropAll();
-        Changed.Clear();
+        ForgetChanges();
         Digests.Dispose();
         Fills.Applier.Stop();
     }
@@ -85,7 +133,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
     {
         MaintenanceStep.Locate => Answer(replica.State.Descriptor.Encode()),
         MaintenanceStep.Describe when Images.Contains(request.Id) => Answer(Images.Describe(request.Id)),
-        MaintenanceStep.DescribeChanges when Images.Contains(request.Id) => Answer(Images.DescribeChanges(request)),
+        MaintenanceStep.DescribeChanges when Images.Contains(request.Id) => Answer(Images.DescribeChanges(request).Encode()),
+        MaintenanceStep.DescribeMark when Images.Contains(request.Id) => Answer(Images.DescribeMark(request).Encode()),
+        MaintenanceStep.Seal when replica.State.IsSealed => Answer(default),
         _ when Images.CanRead(request) => Answer(Images.Read(request)),
         MaintenanceStep.Report when Digests.Index?.Value >= request.Id => Answer(Digests.Report()),
         _ => null,
@@ -100,12 +150,13 @@ internal sealed class ReplicaMaintenance(Replica replica)
         NoteKind kind = request.Step switch
         {
             MaintenanceStep.Drop => NoteKind.Drop,
+            MaintenanceStep.Seal => NoteKind.Seal,
             MaintenanceStep.Compare or MaintenanceStep.Report => NoteKind.Compare,
             _ => NoteKind.Keep,
         };
         GroupReply reply = await replica.ProposeOwn(new ReplicaNote(kind, request.Id).Encode());
         if (reply.Status == GroupReplyStatus.Answered
-            && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop))
+            && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop or MaintenanceStep.Seal))
         {
             GroupReply? found = await replica.AskAsync<GroupReply>(_ => kind == NoteKind.Compare
                 ? Answer(Digests.Report())
@@ -120,10 +171,13 @@ internal sealed class ReplicaMaintenance(Replica replica)
     /// </summary>
     private async Task TellLeadersAsync(RequestInput input, MaintenanceRequest request)
     {
-        Task<bool?>?[] told = Array.ConvertAll(request.Groups, group => replica.Host.Find(group)?.AskAsync<bool>(
-            leader => request.Step == MaintenanceStep.Hold
-                ? leader.Maintenance.Hold.Begin(request.Id)
-                : leader.Maintenance.Hold.End(request.Id)));
+        Task<bool?>?[] told = [.. request.Groups.Select((group, i) => replica.Host.Find(group)?.AskAsync<bool>(
+            leader => request.Step switch
+            {
+                MaintenanceStep.Hold => leader.Maintenance.Hold.Begin(request.Id),
+                MaintenanceStep.Pin => leader.Maintenance.Hold.End(new ReplicaNote(NoteKind.Pin, request.Id)),
+                _ => leader.Maintenance.Hold.End(ReplicaNote.Mark(request.Id, request.Shipped[i])),
+            }))];
         GroupReply reply = Answer(default);
         for (int i = 0; i < told.Length; i++)
         {

@@ -36,10 +36,10 @@ internal sealed class WriteHold(Replica replica)
     /// Proposes the entry that pins the backup's image, then releases the held writes. Returns false if the hold is no
     /// longer valid. The entry commits only if no other leader has committed an entry before it.
     /// </summary>
-    public bool End(ulong image)
+    public bool End(ReplicaNote pin)
     {
-        bool isUnchanged = _unchanged == (image, replica.Core.Term);
-        if (isUnchanged) _ = replica.ProposeOwn(new ReplicaNote(NoteKind.Pin, image).Encode());
+        bool isUnchanged = _unchanged == (pin.Image, replica.Core.Term);
+        if (isUnchanged) _ = replica.ProposeOwn(pin.Encode());
         Release();
         return isUnchanged;
     }

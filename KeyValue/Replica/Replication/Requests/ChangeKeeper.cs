@@ -56,7 +56,7 @@ internal sealed class ChangeKeeper
     }
 
     /// <summary>Collects the changes of the next entry; null while none are kept.</summary>
-    public RowChanges? Entry => _ring is null && !_replica.Maintenance.Changed.IsOn ? null : _entry;
+    public RowChanges? Entry => _ring is null && !_replica.Maintenance.TracksChanges ? null : _entry;
 
     /// <summary>When the oldest waiting request must be answered; null if none waits.</summary>
     public TimeSpan? NextAt => _waiting.Count == 0 ? null : _waiting[0].Since + LongestWait;
@@ -75,7 +75,7 @@ internal sealed class ChangeKeeper
 
     public void NoteApplied(in LogEntry entry, in EntryEffects effects)
     {
-        _replica.Maintenance.Changed.NoteApplied(_entry, effects);
+        _replica.Maintenance.NoteApplied(_entry, effects);
         // Do not keep restored rows unless the group has had a watcher. Keeping them is costly, and they would overflow
         // the ring long before the first watcher arrives.
         if (_entry.AreRestored && _ring is { WasWatched: false }) _ring = null;

@@ -35,7 +35,7 @@ public sealed partial class Replica
         _report.ForgetKeys();
         _report.MeasureAnew();
         splitOff.Changes = _changes.CopyRing();
-        splitOff.Periods = Maintenance.Changed.Mark(image: null);
+        splitOff.Periods = (Maintenance.Changed.Mark(image: null), Maintenance.Unshipped.Mark(image: null));
         Snapshots.SplitOff.Add(splitOff);
     }
 }

@@ -66,6 +66,7 @@ public sealed partial class Replica
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();
         Silence.Update();
+        Maintenance.EndTurn();
         if (StopReason is not null) Release();
         _inbox.EndTurn();
     }
@@ -192,7 +193,7 @@ public sealed partial class Replica
                 State = installed;
                 Maintenance.Digests.Source = Core.Leader;
                 _changes.Restart(null);
-                Maintenance.Changed.Clear();
+                Maintenance.ForgetChanges();
             }
             Storage.Submit(write, this);
         }

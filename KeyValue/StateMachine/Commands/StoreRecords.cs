@@ -1,0 +1,37 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>The rows that describe a store's backups. They stay in use while the store serves no application.</summary>
+internal static class StoreRecords
+{
+    public static ReadOnlySpan<byte> Prefix => "~orleans/backup/"u8;
+
+    /// <summary>Whether a well-formed operation is a transaction on such rows alone.</summary>
+    public static bool IsWriteOf(in ParsedOperation operation, StoreLimits limits)
+    {
+        if (operation.Kind != OperationKind.Transaction) return false;
+        for (var keys = new OperationKeys(in operation, limits); keys.MoveNext();)
+            if (!keys.Key.StartsWith(Prefix)) return false;
+        return true;
+    }
+
+    /// <summary>Whether a batch of writes touches no other rows.</summary>
+    public static bool AreAllWritten(ReadOnlySpan<byte> batch, StoreLimits limits)
+    {
+        for (var commands = new CommandBatchReader(batch); commands.MoveNext();)
+        {
+            ParsedOperation operation = ParsedOperation.Parse(commands.Operation, limits, out AnswerStatus status);
+            if (status != AnswerStatus.Ok) return false;
+            if (operation.Kind != OperationKind.OpenSession && !IsWriteOf(in operation, limits)) return false;
+        }
+        return true;
+    }
+
+    /// <summary>Whether a batch of reads asks for no other rows.</summary>
+    public static bool AreAllRead(ReadOnlySpan<byte> batch, StoreLimits limits)
+    {
+        if (!ReadBatchReader.IsWellFormed(batch, limits, out _, out _)) return false;
+        for (var reads = new ReadBatchReader(batch); reads.MoveNext();)
+            if (reads.IsScan || !reads.Key.StartsWith(Prefix)) return false;
+        return true;
+    }
+}

@@ -1,0 +1,20 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>A group whose store has been handed over to a standby.</content>
+public sealed partial class GroupState
+{
+    /// <summary>
+    /// Whether the group refuses the writes of applications. Invariant: it never becomes false again, and splits and merges
+    /// pass it on.
+    /// </summary>
+    internal bool IsSealed { get; private set; }
+
+    /// <summary>A frozen group's content must not change while it is being sent. The caller asks again later.</summary>
+    private void Seal() => IsSealed |= Merges.Frozen is null;
+
+    /// <summary>A transaction that has committed is still finished, and the store's own records are still written.</summary>
+    private bool RefusesSealed(in ParsedOperation operation) => !Faults.Has(FaultPoint.WriteAfterSeal)
+        && !Operation.IsResolving(operation.Kind) && !StoreRecords.IsWriteOf(in operation, Limits);
+}
