@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -41,6 +42,23 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         return files;
     }
 
+    public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => CallAsync(async (s3, limit) =>
+    {
+        try
+        {
+            // The answer to a HEAD request would not tell a missing object from a missing bucket.
+            using GetObjectResponse found = await s3.GetObjectAsync(
+                new GetObjectRequest { BucketName = address.Bucket, Key = address.KeyOf(name), ByteRange = new ByteRange(0, 0) }, limit);
+            return new PlacedFile(name, ContentRangeHeaderValue.TryParse(found.ContentRange, out ContentRangeHeaderValue? range)
+                ? range.Length ?? 0
+                : found.ContentLength, found.LastModified?.ToUniversalTime());
+        }
+        catch (AmazonS3Exception missing) when (missing.ErrorCode is "NoSuchKey" or "InvalidRange")
+        {
+            return missing.ErrorCode == "NoSuchKey" ? null : new PlacedFile(name, 0);
+        }
+    }, token);
+
     public async Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token)
     {
         for (int attempt = 1; ; attempt++)
@@ -71,14 +89,21 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         }
     }
 
-    public async Task WriteAsync(
+    public Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
+        UploadAsync(name, fillAsync, ifNoneMatch: null, token);
+
+    public async Task<bool> TryCreateAsync(
         string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
     {
-        using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), new PartSizes(_longestBytes), token);
-        await fillAsync(upload.AddAsync);
-        // If the server refuses parts that have grown, the next attempt begins with larger ones.
-        _longestBytes = Math.Max(_longestBytes, upload.Length);
-        await upload.CompleteAsync();
+        try
+        {
+            await UploadAsync(name, fillAsync, ifNoneMatch: "*", token);
+            return true;
+        }
+        catch (IOException failure) when (failure.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed })
+        {
+            return false;
+        }
     }
 
     public async Task DeleteAsync(string name, CancellationToken token)
@@ -145,6 +170,16 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             throw new IOException($"{address} failed: {failure.Message}", failure);
         }
+    }
+
+    private async Task UploadAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, string? ifNoneMatch, CancellationToken token)
+    {
+        using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), new PartSizes(_longestBytes), token);
+        await fillAsync(upload.AddAsync);
+        // If the server refuses parts that have grown, the next attempt begins with larger ones.
+        _longestBytes = Math.Max(_longestBytes, upload.Length);
+        await upload.CompleteAsync(ifNoneMatch);
     }
 
     private async Task<bool> GetAsync(AmazonS3Client s3, string name, long position, Memory<byte> target,

@@ -27,7 +27,8 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
         }
     }
 
-    public async Task CompleteAsync()
+    /// <param name="ifNoneMatch">A star if the object must not exist yet; otherwise null.</param>
+    public async Task CompleteAsync(string? ifNoneMatch)
     {
         if (_upload is null)
         {
@@ -38,6 +39,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
                 Key = key,
                 InputStream = _part,
                 MD5Digest = Digest(),
+                IfNoneMatch = ifNoneMatch,
                 AutoCloseStream = false,
                 UseChunkEncoding = false,
             };
@@ -51,6 +53,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
             Key = key,
             UploadId = _upload,
             PartETags = _parts,
+            IfNoneMatch = ifNoneMatch,
         };
         await place.CallAsync((s3, limit) => s3.CompleteMultipartUploadAsync(all, limit), token);
     }

@@ -49,12 +49,15 @@ internal sealed class BackupFile : IBackup
         if (Head.Since is null) return ReadOwnPagesAsync(cancellationToken);
         List<BackupLink> links = [];
         for (BackupFile? file = this; file is not null; file = file.Head.Since is null ? null : file.Earlier!)
-            links.Insert(0, new BackupLink(file.ReadOwnPagesAsync(cancellationToken), file.FindSections()));
+            links.Insert(0, file.ReadAlone(cancellationToken));
         return BackupChain.MergeAsync(links);
     }
 
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
         ReadPagesAsync(cancellationToken).SelectMany(page => page);
+
+    /// <summary>The rows and deletions of this file, without those of the earlier ones.</summary>
+    public BackupLink ReadAlone(CancellationToken token) => new(ReadOwnPagesAsync(token), FindSections());
 
     public bool Restores(ReadOnlySpan<byte> key) => ReservedKeyTable.IsRestored(key);
 

@@ -20,6 +20,10 @@ internal static class BackupFormat
     /// <summary>The version of files that have <see cref="BackupHead.Sections"/>.</summary>
     public const int SectionsVersion = 2;
 
+    /// <summary>The version of files that have <see cref="BackupHead.Log"/>. An older program must not restore a log's full
+    /// backup without its later segments.</summary>
+    public const int LogVersion = 3;
+
     public const int LengthsBytes = 8;
     public const int ChecksumBytes = 4;
 
@@ -56,14 +60,21 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
     /// </summary>
     public IReadOnlyList<BackupSection>? Sections { get; init; }
 
+    /// <summary>Null unless the file belongs to a continuous backup.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public LogStamp? Log { get; init; }
+
     [JsonIgnore]
-    public int FormatVersion => Sections is null ? BackupFormat.FirstVersion : BackupFormat.SectionsVersion;
+    public int FormatVersion => Log is not null ? BackupFormat.LogVersion
+        : Sections is null ? BackupFormat.FirstVersion
+        : BackupFormat.SectionsVersion;
 
     /// <exception cref="JsonException">The bytes are not a valid backup header.</exception>
     public static BackupHead Decode(ReadOnlySpan<byte> bytes)
     {
         BackupHead head = JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead)
             ?? throw new JsonException("it has no header");
+        if (head.Log is { IsSound: false }) throw new JsonException("its position in the log is malformed");
         if (head.Sections is not { } sections) return head;
         bool areSound = sections is [{ Start.IsEmpty: true }, ..]
             && sections.All(section => section is { PassedMilliseconds: null or (>= 0 and < 1L << 50) })
@@ -73,6 +84,28 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
     }
 
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupHead);
+}
+
+/// <summary>The cut of a continuous backup up to which a file reaches.</summary>
+/// <param name="Position">The number of the cut. Only this orders a log, never a time or a version.</param>
+/// <param name="AgeMilliseconds">For how long silos had been shipping. No wrong clock changes that.</param>
+/// <param name="Era">How often a clock has jumped back so far. Within an era, the dates rise.</param>
+internal sealed record LogStamp(long Position, long AgeMilliseconds, int Era)
+{
+    public const long MostPosition = 999_999_999_999;
+
+    /// <summary>What the next cut builds on. Merged files lack this.</summary>
+    public GroupMark[]? Marks { get; init; }
+
+    /// <summary>Whether the store was sealed, so that it has acknowledged no later write.</summary>
+    public bool IsSealed { get; init; }
+
+    /// <summary>Set in the last segment of a log: the standby that was promoted.</summary>
+    public Guid? Successor { get; init; }
+
+    [JsonIgnore]
+    public bool IsSound => Position is >= 0 and <= MostPosition && AgeMilliseconds is >= 0 and < 1L << 50 && Era is >= 0 and < 1 << 20
+        && (Marks is null || (Marks.All(mark => mark?.Start is not null) && Marks.DistinctBy(mark => mark.Group).Count() == Marks.Length));
 }
 
 [JsonSerializable(typeof(BackupHead))]

@@ -30,10 +30,10 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
             || !(await ReadAsync(BackupFormat.Magic.Length)).Span.SequenceEqual(BackupFormat.Magic))
             throw new BackupException("BadBackup", $"'{file.Name}' is not a backup; name a file that `backup` wrote");
         uint version = await ReadNumberAsync();
-        if (version is not (BackupFormat.FirstVersion or BackupFormat.SectionsVersion))
+        if (version is < BackupFormat.FirstVersion or > BackupFormat.LogVersion)
             throw new BackupException(
                 "BadBackup", $"'{file.Name}' has format {version}, and this program reads formats "
-                + $"up to {BackupFormat.SectionsVersion}; use the program that wrote it");
+                + $"up to {BackupFormat.LogVersion}; use the program that wrote it");
         try
         {
             BackupHead head = BackupHead.Decode((await ReadBlockAsync()).Span);

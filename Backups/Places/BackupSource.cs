@@ -14,11 +14,16 @@ internal sealed class BackupSource : IDisposable
     public BackupSource(string text, BackupKey? key)
     {
         _key = key;
-        if (S3Address.Parse(text) is { } address && address.Prefix.EndsWith(".bak", StringComparison.Ordinal))
+        CloudAddress? address = CloudAddress.Parse(text);
+        string path = address?.Prefix ?? (File.Exists(text) ? Path.GetFullPath(text).Replace(Path.DirectorySeparatorChar, '/') : "");
+        if (path.EndsWith(LogFile.Extension, StringComparison.Ordinal) && path.LastIndexOf("/log/", StringComparison.Ordinal) is >= 0 and var end)
         {
-            int slash = address.Prefix.LastIndexOf('/');
-            _file = address.Prefix[(slash + 1)..];
-            _place = BackupPlace.Open(address with { Prefix = address.Prefix[..Math.Max(0, slash)] });
+            (_place, _file) = (address is null ? new FolderPlace(path[..end]) : BackupPlace.Open(address with { Prefix = path[..end] }), path[(end + 1)..]);
+        }
+        else if (address is not null && path.EndsWith(".bak", StringComparison.Ordinal))
+        {
+            int slash = path.LastIndexOf('/');
+            (_place, _file) = (BackupPlace.Open(address with { Prefix = path[..Math.Max(0, slash)] }), path[(slash + 1)..]);
         }
         else if (File.Exists(text))
         {
@@ -32,41 +37,41 @@ internal sealed class BackupSource : IDisposable
         }
     }
 
+    /// <summary>The source of all backups in a place, which this object then owns.</summary>
+    public BackupSource(IBackupPlace place, BackupKey? key) => (_place, _key) = (place, key);
+
+    /// <summary>Whether the chain of the backup may lie in folders below the place.</summary>
+    private bool IsDeep => _file is null || _file.EndsWith(LogFile.Extension, StringComparison.Ordinal);
+
     /// <summary>Opens the latest backup with its chain; null if the place is empty.</summary>
     /// <param name="latest">Later backups do not count.</param>
     /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
     public async Task<BackupFile?> OpenLatestAsync(DateTimeOffset? latest, DateTimeOffset now, CancellationToken token)
     {
-        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", isDeep: _file is null, token);
+        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", IsDeep, token);
         if (_file is not null)
         {
             BackupFile named = await OpenAsync(files, _file, token);
             return !(named.Head.Moment > latest) ? named : throw new BackupException(
                 "FileNotFound", $"'{named.Path}' was taken after {latest.Value.UtcDateTime:s}Z");
         }
-        IReadOnlyList<StoredBackup> all = new BackupCatalog(files).All;
-        StoredBackup[] early =
-            [.. latest is { } time ? all.Take(new BackupTimeline(all, time, now).Count(_place.Describe)) : all];
-        if (early is not [.., var last])
-        {
-            // Hidden files come from file systems and tools.
-            if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other)
-                return null;
-            throw new BackupException("FileNotFound", all.Count > 0
-                ? $"the first backup in '{_place.Describe("")}' was taken at {all[0].Moment.UtcDateTime:s}Z, after "
-                    + $"{latest!.Value.UtcDateTime:s}Z"
-                : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
-                    + "the destination that they were written to, one backup, or an empty destination");
-        }
-        BackupFile found = await OpenAsync(files, last.File.Name, token);
-        RequireOneStore(early, found.Head, now);
-        return found;
+        return (await ChooseAsync(files, latest, now, token))?.Backup;
     }
+
+    /// <summary>The folder of the store with the latest backup, and that backup; null if the place is empty.</summary>
+    /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
+    public async Task<(string Folder, BackupFile Backup)?> ChooseLatestAsync(DateTimeOffset now, CancellationToken token) =>
+        await ChooseAsync(await _place.ListAsync("", isDeep: true, token), latest: null, now, token);
 
     /// <summary>Opens the backup with a given id, and its chain.</summary>
     public async Task<BackupFile> OpenAsync(Guid id, CancellationToken token)
     {
-        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", isDeep: _file is null, token);
+        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", IsDeep, token);
+        if (_file is null && LogFile.PositionIn(id) is { } position)
+        {
+            foreach (SegmentLog log in SegmentLog.AllIn(_place, files, _key))
+                if (await HasCutAsync(log, position, id, token)) return await log.OpenCutAsync(position, token);
+        }
         string? name = _file ?? files.FirstOrDefault(found => StoredBackup.Of(found)?.Id == id)?.Name;
         return name is not null && await OpenAsync(files, name, token) is { } file && file.Head.Id == id
             ? file
@@ -78,6 +83,52 @@ internal sealed class BackupSource : IDisposable
     {
         _place.Dispose();
         _linked?.Dispose();
+    }
+
+    private static async Task<bool> HasCutAsync(SegmentLog log, long position, Guid id, CancellationToken token)
+    {
+        try
+        {
+            return log.Index.EndingAt(position) is [var file, ..] && (await log.OpenAsync(file, token)).Head.Id == id;
+        }
+        catch (BackupException other) when (other.Code == "BadKey")
+        {
+            // The log of another store may have another key.
+            return false;
+        }
+    }
+
+    private async Task<(string Folder, BackupFile Backup)?> ChooseAsync(
+        IReadOnlyList<PlacedFile> files, DateTimeOffset? latest, DateTimeOffset now, CancellationToken token)
+    {
+        IReadOnlyList<StoredBackup> all = new BackupCatalog(files).All;
+        List<StoredBackup> early = [.. latest is { } time ? all.Take(new BackupTimeline(all, time, now).Count(_place.Describe)) : all];
+        List<DateTimeOffset> firstDates = [.. all.Take(1).Select(backup => backup.Moment)];
+        foreach (SegmentLog log in SegmentLog.AllIn(_place, files, _key))
+        {
+            // Among the other backups, a log counts with its first cut and with its last one up to the time.
+            var timeline = new LogTimeline(log, token);
+            if (timeline.First is not { } first) continue;
+            firstDates.Add(await timeline.DateOfAsync(first));
+            if ((latest is null ? timeline.Last : await timeline.FindAsync(latest.Value, now)) is not { } cut) continue;
+            DateTimeOffset date = await timeline.DateOfAsync(cut);
+            early.Add(new StoredBackup(first.File, log.Folder, firstDates[^1] < date ? firstDates[^1] : date, default, null));
+            early.Add(new StoredBackup(cut.File, log.Folder, date, default, null));
+        }
+        if (early.OrderBy(backup => backup.Position).ToArray() is [.., var last] ordered)
+        {
+            BackupFile found = await OpenAsync(files, last.File.Name, token);
+            RequireOneStore(ordered, found.Head, now);
+            return (last.Folder, found);
+        }
+        // Hidden files come from file systems and tools.
+        if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other) return null;
+        throw new BackupException("FileNotFound", firstDates.Count > 0
+            ? $"the first backup in '{_place.Describe("")}' was taken at {firstDates.Min().UtcDateTime:s}Z, after {latest!.Value.UtcDateTime:s}Z"
+            : files.Any(file => LogFile.Of(file) is not null)
+            ? $"the first full backup in '{_place.Describe("")}' is not complete, so nothing can be restored yet"
+            : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
+                + "the destination that they were written to, one backup, or an empty destination");
     }
 
     /// <summary>
@@ -103,6 +154,8 @@ internal sealed class BackupSource : IDisposable
     {
         PlacedFile named = files.FirstOrDefault(file => file.Name == name)
             ?? throw new BackupException("FileNotFound", $"there is no file '{_place.Describe(name)}'");
+        if (LogFile.Of(named) is { } cut)
+            return await SegmentLog.AllIn(_place, files, _key).First(log => log.Folder == cut.Folder).OpenCutAsync(cut.To, token);
         BackupFile latest = await BackupFile.OpenAsync(named.In(_place), _key, token);
         PlacedFile[] beside = [.. files.Where(file => Path.GetDirectoryName(file.Name) == Path.GetDirectoryName(name))];
         List<IBackupBytes> near = [.. beside.Select(file => file.In(_place))];

@@ -33,6 +33,12 @@ internal sealed class FolderPlace(string path) : IBackupPlace
                        select Measure(name, file)];
         }, token);
 
+    public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => CallAsync(() =>
+    {
+        RequireRoot();
+        return new FileInfo(Describe(name)) is { Exists: true } file ? Measure(name, file) : null;
+    }, token);
+
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
     {
         using var file = new FileStream(Describe(name), FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0);
@@ -45,7 +51,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         await CallAsync(() =>
         {
             if (!mayCreate) RequireRoot();
-            foreach (FileInfo file in Directory.CreateDirectory(Describe(folder)).GetFiles($"*{Unfinished}"))
+            foreach (FileInfo file in Directory.CreateDirectory(Describe(folder)).GetFiles($"*{Unfinished}", SearchOption.AllDirectories))
                 file.Delete();
         }, token);
         await FlushFolderAsync(_root, token);
@@ -54,7 +60,49 @@ internal sealed class FolderPlace(string path) : IBackupPlace
     public async Task WriteAsync(
         string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
     {
-        string complete = Describe(name), unfinished = complete + Unfinished;
+        await TryWriteAsync(Describe(name), fillAsync, Rename, token);
+
+        // The name is unique, so this needs nothing special of the file system.
+        static bool Rename(string unfinished, string complete)
+        {
+            File.Move(unfinished, complete);
+            return true;
+        }
+    }
+
+    public async Task<bool> TryCreateAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    {
+        await CreateFolderAsync(Path.GetDirectoryName(Describe(name))!, token);
+        return await TryWriteAsync(Describe(name), fillAsync, NewName.TryGive, token);
+    }
+
+    public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() =>
+    {
+        File.Delete(Describe(name));
+        // A log of segments has a folder for each hour.
+        string folder = Path.GetDirectoryName(Describe(name))!;
+        if (name.Count(letter => letter == '/') > 1 && !Directory.EnumerateFileSystemEntries(folder).Any()) Directory.Delete(folder);
+    }, token);
+
+    public void Dispose()
+    {
+    }
+
+    private async Task CreateFolderAsync(string folder, CancellationToken token)
+    {
+        if (await CallAsync(() => Directory.Exists(folder), token)) return;
+        await CallAsync(RequireRoot, token);
+        await CreateFolderAsync(Path.GetDirectoryName(folder)!, token);
+        await CallAsync(() => Directory.CreateDirectory(folder), token);
+        await FlushFolderAsync(Path.GetDirectoryName(folder)!, token);
+    }
+
+    private async Task<bool> TryWriteAsync(
+        string complete, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, Func<string, string, bool> tryName,
+        CancellationToken token)
+    {
+        string unfinished = $"{complete}.{Guid.NewGuid():N}{Unfinished}";
         FileStream file = await CallAsync(() => Create(unfinished), token);
         try
         {
@@ -65,13 +113,14 @@ internal sealed class FolderPlace(string path) : IBackupPlace
                 if (endsStep) stepEnd = length + StepBytes;
                 await CallAsync(() => Append(file, bytes.Span, endsStep), token);
             });
-            await CallAsync(() =>
+            bool isNew = await CallAsync(() =>
             {
                 file.Flush(flushToDisk: true);
                 file.Dispose();
-                File.Move(unfinished, complete);
+                return tryName(unfinished, complete);
             }, token);
             await FlushFolderAsync(Path.GetDirectoryName(complete)!, token);
+            return isNew;
         }
         finally
         {
@@ -82,13 +131,6 @@ internal sealed class FolderPlace(string path) : IBackupPlace
                 File.Delete(unfinished);
             }, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-    }
-
-    public Task DeleteAsync(string name, CancellationToken token) =>
-        CallAsync(() => File.Delete(Describe(name)), token);
-
-    public void Dispose()
-    {
     }
 
     /// <summary>Leaves out the folders that file systems keep for themselves.</summary>

@@ -14,10 +14,13 @@ internal interface IBackupPlace : IDisposable
     /// <param name="isDeep">Whether the files of all folders below it count too.</param>
     Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token);
 
+    /// <summary>Looks for one complete file; null if it is missing. The place itself must exist.</summary>
+    Task<PlacedFile?> FindAsync(string name, CancellationToken token);
+
     /// <inheritdoc cref="IBackupBytes.ReadAsync"/>
     Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token);
 
-    /// <summary>Makes a folder ready for writing, and removes what interrupted writes have left in it.</summary>
+    /// <summary>Makes a folder ready for writing, and removes what interrupted writes have left in and below it.</summary>
     /// <param name="mayCreate">
     /// Whether the place itself may be missing. Later that is a volume that is not mounted.
     /// </param>
@@ -26,6 +29,13 @@ internal interface IBackupPlace : IDisposable
     /// <summary>Writes a file, which appears only once it is complete and durable.</summary>
     /// <param name="fillAsync">Passes the file's bytes to the function that it is given.</param>
     Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token);
+
+    /// <summary>
+    /// Like <see cref="WriteAsync"/>, unless the file exists. Of several callers for one name, at most one succeeds. A missing
+    /// folder is created.
+    /// </summary>
+    /// <returns>False if the file exists. It may be this caller's own, if a request was repeated.</returns>
+    Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token);
 
     /// <exception cref="UnauthorizedAccessException">The place works, but refuses to remove this file.</exception>
     Task DeleteAsync(string name, CancellationToken token);

@@ -10,6 +10,7 @@ internal sealed record BackupContent(BackupHead Head, IAsyncEnumerable<BackupRow
     public static async Task<BackupContent> OfAsync(KvClient client, ClusterImage image, CancellationToken token)
     {
         RestoreRecord? restore = (await BackupRecords.Restore.ReadAsync(client, token)).Record;
+        if (restore is { Follows: true }) throw new BackupException("Refused", "this cluster is a standby; back up the one that it follows");
         if (restore is { HasEnded: false }) throw Unfinished($"id={restore.Backup:N}");
         var head = new BackupHead(Guid.NewGuid(), image.Moment, image.HighestVersion, Since: null, SincePath: null)
         {
@@ -36,7 +37,8 @@ internal sealed record BackupContent(BackupHead Head, IAsyncEnumerable<BackupRow
     public BackupContent ComparedWith(BackupFile earlier, CancellationToken token) => new(HeadSince(earlier),
         BackupRows.Changes(BackupRows.Age(earlier.ReadAsync(token), Head.Moment - earlier.Head.Moment), Rows));
 
-    private static IAsyncEnumerable<BackupRow> Filter(IAsyncEnumerable<BackupRow> rows) => rows.Where(row =>
+    /// <summary>Leaves out the rows that no backup holds.</summary>
+    public static IAsyncEnumerable<BackupRow> Filter(IAsyncEnumerable<BackupRow> rows) => rows.Where(row =>
         row is { Family: ColumnFamily.Default, IsDeletion: false }
             && row.Key.Span.SequenceEqual(ClusterRestore.MarkerKey.Span)
             ? throw Unfinished(System.Text.Encoding.UTF8.GetString(row.Value.Span))

@@ -32,15 +32,108 @@ internal sealed record ScheduleRecord(Guid Store)
 
     /// <summary>The outdated backups that the place refused to remove after the last backup; null if none.</summary>
     public RefusedRemoval? NotRemoved { get; init; }
+
+    /// <summary>Null unless the backups are continuous. <see cref="Good"/> is then the latest cut that can be restored.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public LogStatus? Log { get; init; }
+
+    /// <summary>How many seconds of writes a loss of all disks would cost; null while it would cost all.</summary>
+    public long? SecondsAtRisk(DateTimeOffset now) =>
+        Good is null ? null : Log is { IsComplete: true } ? 0 : Math.Max(0, (long)(now - Good.Moment).TotalSeconds);
 }
 
-/// <summary>Asks for a backup before one is due.</summary>
+/// <summary>What can be restored from a continuous backup.</summary>
+internal sealed record LogStatus
+{
+    /// <summary>The earliest moment; null while there is none.</summary>
+    public DateTimeOffset? First { get; init; }
+
+    /// <summary>The moment from which on every cut can be restored.</summary>
+    public DateTimeOffset? EveryCutFrom { get; init; }
+
+    public int Files { get; init; }
+
+    public long Bytes { get; init; }
+
+    /// <summary>Whether the latest cut cannot be restored until a full backup is complete.</summary>
+    public bool AwaitsFull { get; init; }
+
+    /// <summary>Whether the store is sealed, and the destination has all its writes.</summary>
+    public bool IsComplete { get; init; }
+
+    /// <summary>The latest hole that was found, or why merging or removing files has failed.</summary>
+    public string? Warning { get; init; }
+}
+
+/// <summary>Says that the store has stopped serving for good.</summary>
+/// <param name="IsReplaced">Whether a standby was promoted. Otherwise the store was demoted.</param>
+internal sealed record RetirementRecord(bool IsReplaced)
+{
+    [JsonIgnore]
+    public string State => IsReplaced ? "replaced" : "demoted";
+
+    [JsonIgnore]
+    public string Reason => IsReplaced
+        ? "a standby was promoted, so this cluster serves no more; it can come back only as a new standby, with empty data directories"
+        : "this cluster was demoted, so it serves no more; promote its standby";
+}
+
+/// <summary>How far a standby has come.</summary>
+/// <param name="Store">The identity that it has once it is promoted.</param>
+internal sealed record StandbyRecord(Guid Store)
+{
+    /// <summary>The folder of the store that it follows, in the destination; null while none is chosen.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>That folder, for people.</summary>
+    public string? Place { get; init; }
+
+    /// <summary>The cut that it holds, or that it loads first.</summary>
+    public Guid? Cut { get; init; }
+
+    /// <summary>The moment of that cut; null until the first load has ended.</summary>
+    public DateTimeOffset? Moment { get; init; }
+
+    /// <summary>Whether the first cluster acknowledged no write after that cut.</summary>
+    public bool IsComplete { get; init; }
+
+    /// <summary>Set while it also holds a part of the changes up to this later position.</summary>
+    public long? Target { get; init; }
+
+    /// <summary>The base version of its loads. Those with an earlier base version no longer take effect.</summary>
+    public long BaseVersion { get; init; }
+
+    /// <summary>When it last found that it held all that the destination had.</summary>
+    public DateTimeOffset? CaughtUp { get; init; }
+
+    /// <summary>Why it does not advance.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>The last wish for a promotion that was answered.</summary>
+    public Guid? Served { get; init; }
+
+    /// <summary>Why that wish has failed.</summary>
+    public string? Refusal { get; init; }
+
+    public bool IsPromoted { get; init; }
+
+    [JsonIgnore]
+    public string State => Moment is null ? "loading" : IsComplete ? "complete" : "following";
+
+    /// <summary>Null until it has first held all that the destination had.</summary>
+    public long? SecondsBehind(DateTimeOffset now) => CaughtUp is { } last ? Math.Max(0, (long)(now - last).TotalSeconds) : null;
+}
+
+/// <summary>Asks for a backup before one is due, or for a promotion.</summary>
 internal sealed record BackupWish(Guid Id);
 
 /// <summary>What a silo knows of its schedule.</summary>
 internal interface IBackupWatch
 {
     bool IsScheduled { get; }
+
+    /// <summary>A client that reaches the store although it is closed; null if it never is.</summary>
+    IKeyValueStore? Store => null;
 
     /// <summary>Null unless the last attempt has failed, or a backup is overdue.</summary>
     string? Problem { get; }
@@ -49,7 +142,16 @@ internal interface IBackupWatch
 internal sealed record GoodBackup(Guid Id, DateTimeOffset Moment, bool IsFull, long Rows, long Bytes, TimeSpan Took);
 
 /// <param name="Attempts">How many attempts in a row have failed.</param>
-internal sealed record BackupFailure(string Code, string Message, int Attempts);
+internal sealed record BackupFailure(string Code, string Message, int Attempts)
+{
+    public static BackupFailure Of(Exception failure, int attempts) => new(failure switch
+    {
+        BackupException backup => backup.Code,
+        KeyValueException store => store.Code,
+        IOException or UnauthorizedAccessException => "FileFailed",
+        _ => "Internal",
+    }, failure.Message, attempts);
+}
 
 internal sealed record RefusedRemoval(int Files, string Reason);
 
@@ -59,7 +161,12 @@ internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, i
 /// <summary>How far the restore at a new store's start has come.</summary>
 /// <param name="Backup">The backup that is restored; null while none is chosen, or if there was none.</param>
 /// <param name="HasEnded">Whether the store may serve.</param>
-internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded);
+internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded)
+{
+    /// <summary>Whether the store is a standby, whose restore ends with its promotion.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Follows { get; init; }
+}
 
 /// <summary>Lets an interrupted restore resume.</summary>
 /// <param name="Until">The groups have stored all rows of the backup below this key.</param>
@@ -75,13 +182,16 @@ internal static class BackupRecords
     public static readonly RecordRow<RestoreRecord> Restore = new("restore", RecordJson.Default.RestoreRecord);
     public static readonly RecordRow<RestoredKeys> Restored = new("restored", RecordJson.Default.RestoredKeys);
     public static readonly RecordRow<BackupWish> Wish = new("wish", RecordJson.Default.BackupWish);
+    public static readonly RecordRow<RetirementRecord> Retirement = new("retirement", RecordJson.Default.RetirementRecord);
+    public static readonly RecordRow<StandbyRecord> Standby = new("standby", RecordJson.Default.StandbyRecord);
+    public static readonly RecordRow<BackupWish> Promotion = new("promotion", RecordJson.Default.BackupWish);
 }
 
 internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : class
 {
     private const byte Version = 1;
 
-    private readonly byte[] _key = System.Text.Encoding.ASCII.GetBytes($"~orleans/backup/{name}");
+    private readonly byte[] _key = [.. StoreRecords.Prefix, .. System.Text.Encoding.ASCII.GetBytes(name)];
 
     /// <summary>Returns the record, and the bytes with which <see cref="TryWriteAsync"/> can replace it.</summary>
     /// <exception cref="BackupException">The row cannot be understood.</exception>
@@ -98,15 +208,17 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 
     /// <summary>Writes the record if the row is as it was read. A store that is nearly full takes it too.</summary>
     public async Task<bool> TryWriteAsync(
-        IKeyValueStore store, ReadOnlyMemory<byte>? stored, T record, CancellationToken token)
-    {
-        StoreTransaction write = new StoreTransaction(store).UseReserve().Put(_key.AsMemory(), Encode(record));
-        write = stored is { } expected ? write.RequireValue(_key.AsMemory(), expected) : write.RequireAbsent(_key);
-        return (await write.CommitAsync(token)).Committed;
-    }
+        IKeyValueStore store, ReadOnlyMemory<byte>? stored, T record, CancellationToken token) =>
+        (await Require(Put(new StoreTransaction(store), record), stored).CommitAsync(token)).Committed;
 
     public Task WriteAsync(IKeyValueStore store, T record, CancellationToken token) =>
-        new StoreTransaction(store).UseReserve().Put(_key.AsMemory(), Encode(record)).CommitAsync(token);
+        Put(new StoreTransaction(store), record).CommitAsync(token);
+
+    public StoreTransaction Put(StoreTransaction write, T record) => write.UseReserve().Put(_key.AsMemory(), Encode(record));
+
+    /// <summary>Adds the condition that the row is as it was read.</summary>
+    public StoreTransaction Require(StoreTransaction write, ReadOnlyMemory<byte>? stored) =>
+        stored is { } expected ? write.RequireValue(_key.AsMemory(), expected) : write.RequireAbsent(_key);
 
     public ReadOnlyMemory<byte> Encode(T record) =>
         (byte[])[Version, .. JsonSerializer.SerializeToUtf8Bytes(record, json)];
@@ -131,5 +243,7 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 [JsonSerializable(typeof(BackupWish))]
 [JsonSerializable(typeof(RestoreRecord))]
 [JsonSerializable(typeof(RestoredKeys))]
+[JsonSerializable(typeof(RetirementRecord))]
+[JsonSerializable(typeof(StandbyRecord))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class RecordJson : JsonSerializerContext;

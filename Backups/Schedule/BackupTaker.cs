@@ -19,10 +19,6 @@ internal sealed class BackupTaker(
     /// <summary>A chain ends when its changes outweigh its full backup, but not for less than this.</summary>
     private const long LeastChangeBytes = 1 << 20;
 
-    /// <summary>After so much work, a backup rests for as long, to leave the store its processors and disks.</summary>
-    private static readonly TimeSpan WorkSlice = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestRest = TimeSpan.FromMilliseconds(50);
-
     /// <summary>Is told how many bytes of a full backup's keys and values are written, and how many there are.</summary>
     public Action<long, long>? Progress { get; init; }
 
@@ -31,7 +27,7 @@ internal sealed class BackupTaker(
     {
         string folder = StoredBackup.FolderOf(record.Store);
         int failures = record.Failure?.Attempts ?? 0;
-        record = record with { Place = place.Describe(folder), Attempted = time.GetUtcNow(), Failure = null };
+        record = record with { Place = place.Describe(folder), Attempted = time.GetUtcNow(), Failure = null, Log = null };
         try
         {
             // The place comes first, so that writers do not pause for a backup that cannot be stored.
@@ -44,18 +40,9 @@ internal sealed class BackupTaker(
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
         {
-            var why = new BackupFailure(CodeOf(failure), failure.Message, failures + 1);
-            return record with { Failure = why, Attempted = time.GetUtcNow() };
+            return record with { Failure = BackupFailure.Of(failure, failures + 1), Attempted = time.GetUtcNow() };
         }
     }
-
-    private static string CodeOf(Exception failure) => failure switch
-    {
-        BackupException backup => backup.Code,
-        KeyValueException store => store.Code,
-        IOException or UnauthorizedAccessException => "FileFailed",
-        _ => "Internal",
-    };
 
     private static ChainSummary[] Summarize(BackupCatalog catalog) =>
     [
@@ -181,16 +168,15 @@ internal sealed class BackupTaker(
         BackupContent content, DateTimeOffset timeInName, BackupKey? key, long? totalBytes, CancellationToken token)
     {
         string name = StoredBackup.NameOf(content.Head, timeInName);
-        (long rows, long length, long worksSince) = (0, 0, time.GetTimestamp());
+        (long rows, long length) = (0, 0);
+        var pace = new WorkPace(time, token);
         await place.WriteAsync(name, async write =>
         {
             using var writer = new BackupWriter(key, async bytes =>
             {
                 length += bytes.Length;
                 await write(bytes);
-                if (time.GetElapsedTime(worksSince) is var worked && worked < WorkSlice) return;
-                await Task.Delay(worked < LongestRest ? worked : LongestRest, time, token);
-                worksSince = time.GetTimestamp();
+                await pace.RestIfDueAsync();
             });
             rows = await writer.WriteAsync(content.Head, content.Rows,
                 totalBytes is { } total ? _ => Progress?.Invoke(writer.KeyValueBytes, total) : null);

@@ -9,6 +9,8 @@ namespace Orleans.Raft.Backups;
 /// <param name="client">Must reach the store although the silo does not serve yet.</param>
 internal sealed class StartRestore(KvClient client, TimeProvider time)
 {
+    private const string IsStandby = "the store is a standby; set Follow on this silo too, and not RestoreFrom";
+
     /// <summary>
     /// The settings that size the groups, if the replicas read the backup themselves. That pays for rows on disk. If null, the
     /// rows pass through the log.
@@ -27,7 +29,8 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     {
         while (true)
         {
-            if ((await BackupRecords.Restore.ReadAsync(client, token)).Record is { } known) return !known.HasEnded;
+            if ((await BackupRecords.Restore.ReadAsync(client, token)).Record is { } known)
+                return known.Follows ? throw new BackupException("Refused", IsStandby) : !known.HasEnded;
             // If the write that is seen is that of another silo's record, this silo's record is refused.
             var first = new RestoreRecord(Backup: null, BaseVersion: 0, HasEnded: await HasBeenWrittenAsync(token));
             if (await BackupRecords.Restore.TryWriteAsync(client, null, first, token) && first.HasEnded) noteServed();
@@ -38,6 +41,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     public async Task<string?> FindUnfinishedAsync(CancellationToken token) =>
         (await BackupRecords.Restore.ReadAsync(client, token)).Record switch
         {
+            { Follows: true } => IsStandby,
             { HasEnded: false, Backup: { } id } =>
                 $"the store holds only a part of the backup id={id:N}; set RestoreFrom "
                 + "on this silo to finish the restore, or begin with empty data directories",
@@ -77,14 +81,14 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             : null;
     }
 
-    private async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillsBy is null ? null
+    public async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillsBy is null ? null
         : new(client, until => BackupRecords.Restored.WriteAsync(client, new RestoredKeys(until), token))
         {
             PartBytes = FillsBy.OnDisk().SplitBytes / 2,
             StoredUntil = (await BackupRecords.Restored.ReadAsync(client, token)).Record?.Until ?? [],
         };
 
-    private async Task<bool> HasBeenWrittenAsync(CancellationToken token)
+    public async Task<bool> HasBeenWrittenAsync(CancellationToken token)
     {
         foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
             if (await client.ScanAsync(default, default, new ScanOptions(family, Limit: 1), token).AnyAsync(token))

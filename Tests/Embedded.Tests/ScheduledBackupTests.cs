@@ -298,6 +298,12 @@ public sealed class ScheduledBackupTests : ShellTests
             string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
             inner.WriteAsync(name, fillAsync, token);
 
+        public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => inner.FindAsync(name, token);
+
+        public Task<bool> TryCreateAsync(
+            string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
+            inner.TryCreateAsync(name, fillAsync, token);
+
         public Task DeleteAsync(string name, CancellationToken token) => Path.GetFileName(name) == locked
             ? throw new UnauthorizedAccessException("It is locked.")
             : inner.DeleteAsync(name, token);

@@ -120,7 +120,7 @@ internal sealed class BackupTextTarget : FuzzTarget
         string text = Encoding.UTF8.GetString(input);
         object?[] read =
         [
-            S3Address.Parse(text), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text),
+            CloudAddress.Parse(text), LogFile.Of(new PlacedFile(text, 1)), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text),
             BackupKey.Parse(input), StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
             Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
             Try(() => ChangeSummary.Decode(input)),

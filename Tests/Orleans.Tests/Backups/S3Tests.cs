@@ -56,7 +56,7 @@ public sealed class S3Tests
 
         static (string Url, string Region) Target(string query)
         {
-            using var client = new AmazonS3Client(S3Place.Configure(S3Address.Parse($"s3://bucket/app{query}")!));
+            using var client = new AmazonS3Client(S3Place.Configure((S3Address)CloudAddress.Parse($"s3://bucket/app{query}")!));
             return (client.DetermineServiceOperationEndpoint(new ListObjectsV2Request { BucketName = "bucket" }).URL
                 .TrimEnd('/'), client.Config.AuthenticationRegion);
         }

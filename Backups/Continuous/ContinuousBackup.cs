@@ -1,0 +1,181 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>
+/// One silo's part in the continuous backup of a store. The silo that the <see cref="ScheduleRecord"/> names ships, and renews
+/// that record whenever it makes progress. Another takes over if the record stands still. That only saves work: two
+/// shippers at once do no harm. Calls must not overlap.
+/// </summary>
+/// <param name="client">Must reach the store although the silo has closed it.</param>
+internal sealed class ContinuousBackup(
+    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, LogSettings settings, string silo, ILogEvents events) : IAsyncDisposable
+{
+    /// <summary>A new shipper would begin the full backup that the log lacks again, so a short stall must not cause that.</summary>
+    private const int PatienceForFull = 12;
+
+    private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(500);
+
+    private Term? _term;
+    private (DateTimeOffset? Attempted, long Since)? _seen;
+    private bool _hasFailed;
+    private long _renewedAt;
+
+    /// <summary>The record as it was last read or written.</summary>
+    public ScheduleRecord? Record { get; private set; }
+
+    /// <summary>Set once this silo knows that the store must not serve.</summary>
+    public RetirementRecord? Retirement { get; private set; }
+
+    private TimeProvider Time => client.Time;
+
+    /// <summary>For a silo that starts: asks the store and the destination whether the store is retired.</summary>
+    public async Task LookForRetirementAsync(CancellationToken token)
+    {
+        await ReadAsync(Consistency.Linearizable, token);
+        if (Retirement is null && Record is { Log: not null }
+            && await SegmentShipper.IsReplacedAsync(new SegmentLog(place, StoredBackup.FolderOf(Record.Store), readKey), token))
+            await RetireAsync(token);
+    }
+
+    /// <summary>Does what is due; call it about once a second. A failure to ship goes into the record.</summary>
+    /// <exception cref="KeyValueException">The record cannot be read or written.</exception>
+    public async Task StepAsync(CancellationToken token)
+    {
+        // A stale read wakes no idle group.
+        await ReadAsync(Consistency.Stale, token);
+        if (_term is null && !await TryTakeOverAsync(token)) return;
+        // The calls come a little sooner or later than each second.
+        if (Retirement is null && !_hasFailed && _term!.BeganAt is { } last && Time.GetElapsedTime(last) < settings.Every - Jitter) return;
+        Func<ScheduleRecord, ScheduleRecord> outcome;
+        try
+        {
+            outcome = await ShipAsync(_term!, token);
+            _hasFailed = false;
+        }
+        catch (Exception failure) when (!token.IsCancellationRequested)
+        {
+            // This is no progress, so another silo will try. It may reach the destination.
+            outcome = record => record with { Failure = BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1) };
+            _hasFailed = true;
+        }
+        if (!await TryChangeAsync(outcome, token)) await DisposeAsync();
+    }
+
+    /// <summary>Ends this silo's shipping.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Term? ended = _term;
+        (_term, _seen) = (null, null);
+        if (ended is not null) await ended.Keeper.DisposeAsync();
+    }
+
+    private async Task ReadAsync(Consistency consistency, CancellationToken token)
+    {
+        if (Retirement is not { IsReplaced: true })
+            Retirement = (await BackupRecords.Retirement.ReadAsync(client, consistency, token)).Record ?? Retirement;
+        if (_term is null) Record = (await BackupRecords.Schedule.ReadAsync(client, consistency, token)).Record;
+    }
+
+    private Task RetireAsync(CancellationToken token) =>
+        BackupRecords.Retirement.WriteAsync(client, Retirement = new RetirementRecord(IsReplaced: true), token);
+
+    private async Task<bool> TryTakeOverAsync(CancellationToken token)
+    {
+        if (_seen is not { } seen || seen.Attempted != Record?.Attempted) _seen = seen = (Record?.Attempted, Time.GetTimestamp());
+        // A silo that has just failed lets the others try first.
+        TimeSpan patience = (settings.Every + settings.TakeOverAfter) * (_hasFailed ? 2 : 1)
+            * (Record is { Log.AwaitsFull: true, Failure: null } ? PatienceForFull : 1);
+        bool isFree = Record?.Log is null || Record.Writer == silo;
+        if (!isFree && (Time.GetElapsedTime(seen.Since) < patience || settings.Faults.Has(FaultPoint.ShipperNeverReplaced))) return false;
+
+        (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
+        if (record?.Attempted != seen.Attempted) return false;
+        record ??= new ScheduleRecord(LogFile.NewId((long)(client.NextRandom() >> 16), client.NextRandom()));
+        string folder = StoredBackup.FolderOf(record.Store);
+        record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = record.Log ?? new(), Chains = null };
+        if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
+        var log = new SegmentLog(place, folder, readKey);
+        (Record, _term) = (record, new Term(
+            log, new SegmentShipper(client, log, record.Store, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
+        events.Inform($"This silo ships the store's changes to {log}");
+        return true;
+    }
+
+    /// <returns>What the outcome changes in the record.</returns>
+    private async Task<Func<ScheduleRecord, ScheduleRecord>> ShipAsync(Term term, CancellationToken token)
+    {
+        long began = _renewedAt = Time.GetTimestamp();
+        term.BeganAt = began;
+        // Once a backup is there, a missing place is a volume that is not mounted.
+        if (!term.IsPrepared && Record!.Good is null) await PrepareAsync(term, mayCreate: true, token);
+        if (!term.Shipper.IsReplaced) await term.Shipper.CatchUpAsync(token);
+        if (term.Shipper.IsReplaced && !term.HasRetired) await RetireAsync(token);
+        term.HasRetired = term.Shipper.IsReplaced;
+        if (Retirement is not null) await term.Shipper.SealAsync(token);
+        if (term.Shipper.IsReplaced) return record => Renewed(record) with { Failure = null };
+
+        Guid? wish = (await BackupRecords.Wish.ReadAsync(client, Consistency.Stale, token)).Record?.Id;
+        bool takesFull = term.Keeper.MayTakeFull && (!term.Log.Index.IsWhole || (wish ?? Record!.Served) != Record!.Served);
+        if (await term.Shipper.ShipAsync(takesFull, () => RenewIfDueAsync(token), token) is not { } shipped) return record => record;
+        TimeSpan took = Time.GetElapsedTime(began);
+        if (shipped.IsForFull && term.Keeper.MayTakeFull) term.Keeper.TakeFull(shipped);
+        else await shipped.Cut.DisposeAsync();
+        // Preparing would abort the upload of a silo that is only slow, so it waits until this silo has shown that it is faster.
+        if (!term.IsPrepared && !shipped.IsForFull && term.Keeper.MayTakeFull) await PrepareAsync(term, mayCreate: false, token);
+        term.Keeper.Continue();
+
+        LogStatus status = term.Keeper.Status;
+        return record => Renewed(record) with
+        {
+            Log = status with { IsComplete = term.Shipper.IsComplete && !status.AwaitsFull },
+            Served = shipped.IsForFull ? wish ?? record.Served : record.Served,
+            Good = status.AwaitsFull ? record.Good : new GoodBackup(shipped.Head.Id, shipped.Cut.Moment, false, shipped.Rows, shipped.Bytes, took),
+            Failure = status.AwaitsFull && term.Keeper.FullFailure is { } failure
+                ? BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1)
+                : null,
+        };
+    }
+
+    private async Task PrepareAsync(Term term, bool mayCreate, CancellationToken token)
+    {
+        await place.PrepareAsync(term.Log.Folder, mayCreate, token);
+        term.IsPrepared = true;
+    }
+
+    private ScheduleRecord Renewed(ScheduleRecord record) => record with { Attempted = Time.GetUtcNow() };
+
+    /// <summary>Shows that a long segment makes progress. If another silo has taken over, the faster one gets the position.</summary>
+    private async ValueTask RenewIfDueAsync(CancellationToken token)
+    {
+        if (Time.GetElapsedTime(_renewedAt) < settings.Every) return;
+        await TryChangeAsync(Renewed, token);
+        _renewedAt = Time.GetTimestamp();
+    }
+
+    /// <returns>False if the record names another silo.</returns>
+    private async Task<bool> TryChangeAsync(Func<ScheduleRecord, ScheduleRecord> change, CancellationToken token)
+    {
+        while (true)
+        {
+            (Record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
+            if (Record is not { Log: not null } || Record.Writer != silo) return false;
+            ScheduleRecord changed = change(Record);
+            if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, changed, token)) continue;
+            Record = changed;
+            return true;
+        }
+    }
+
+    /// <summary>The time in which this silo ships.</summary>
+    private sealed record Term(SegmentLog Log, SegmentShipper Shipper, LogKeeper Keeper)
+    {
+        /// <summary>When the last cut began.</summary>
+        public long? BeganAt { get; set; }
+
+        public bool IsPrepared { get; set; }
+
+        public bool HasRetired { get; set; }
+    }
+}

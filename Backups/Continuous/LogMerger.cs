@@ -1,0 +1,138 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>Merges the files of a log into larger ones, and removes those that are outdated. It never reads the store.</summary>
+internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvider time)
+{
+    /// <summary>A restore keeps a few blocks of each file of its chain in memory.</summary>
+    private const int MostHours = 100;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, long> _ages = [];
+
+    /// <summary>The head of a merged file or a full backup whose last cut has the given one.</summary>
+    public static BackupHead Merged(BackupHead last, Guid? since = null, IReadOnlyList<BackupSection>? sections = null) =>
+        last with { Since = since, Sections = sections, Log = last.Log! with { Marks = null } };
+
+    /// <summary>Merges the minutes and hours that end up to a position, and removes the smaller files of old hours.</summary>
+    public async Task MergeChangesAsync(LogStamp upTo, CancellationToken token)
+    {
+        LogFile[] hours = [.. log.Index.All(LogFileKind.Hour).Where(log.Index.IsUsable)];
+        foreach ((long from, long to) in SpansOf(settings.Merged.Minute, upTo.Position))
+            if (!Array.Exists(hours, hour => hour.From <= from && to <= hour.To)) await MergeAsync(LogFileKind.Minute, from, to, token);
+        foreach ((long from, long to) in SpansOf(settings.Merged.Hour, upTo.Position)) await MergeAsync(LogFileKind.Hour, from, to, token);
+
+        // The segment at the tip holds the marks, and so stays.
+        LogFile[] small = [.. log.Index.All().Where(file => file.Kind < LogFileKind.Hour && file.To < upTo.Position)];
+        foreach (LogFile hour in hours)
+        {
+            if (!await IsOlderAsync(hour, settings.KeepAll, upTo, token)) continue;
+            await RemoveAsync([.. small.Where(file => hour.From <= file.From && file.To <= hour.To)], replacement: hour, token);
+        }
+    }
+
+    /// <summary>Merges a new full backup if that is due, and removes what only outdated moments need.</summary>
+    public async Task MergeFullAsync(LogStamp upTo, CancellationToken token)
+    {
+        LogFile[] full = [.. log.Index.All(LogFileKind.Full).Where(log.Index.IsUsable)];
+        if (full is not [.., var newest]) return;
+        long? position = log.Index.All(LogFileKind.Hour) is [.., var hour] && log.Index.FindWay(hour.To, newest.To) is { } way
+            && (way.Count > MostHours || way.Sum(file => file.File.Length) > Math.Max(newest.File.Length, settings.LeastChangeBytes))
+            ? hour.To
+            // Deleted rows must not stay in the destination for much longer than Keep.
+            : upTo.Position > newest.To && await IsOlderAsync(newest, settings.Keep / 2, upTo, token) ? upTo.Position : null;
+        if (position is { } due && log.Index.FindWay(due) is [_, _, ..])
+        {
+            BackupFile cut = await log.OpenCutAsync(due, token);
+            await log.AddVerifiedAsync(LogFileKind.Full, due, Merged(cut.Head), cut.ReadAsync(token), Pace(token), token);
+        }
+        foreach (LogFile first in full.Reverse())
+        {
+            if (!await IsOlderAsync(first, settings.Keep, upTo, token)) continue;
+            await RemoveAsync([.. log.Index.All().Where(file => file != first && file.To <= first.To && file.To < upTo.Position)], first, token);
+            await RemoveEarlierBackupsAsync(first, token);
+            return;
+        }
+    }
+
+    private Func<long, ValueTask> Pace(CancellationToken token)
+    {
+        var pace = new WorkPace(time, token);
+        return _ => pace.RestIfDueAsync();
+    }
+
+    /// <summary>A span also ends at each full backup, so that a way can begin there.</summary>
+    private IEnumerable<(long From, long To)> SpansOf(int length, long upTo)
+    {
+        long[] full = [.. log.Index.All(LogFileKind.Full).Select(file => file.To)];
+        for (int i = 0; i < full.Length; i++)
+        {
+            long end = i + 1 < full.Length ? full[i + 1] : long.MaxValue;
+            for (long from = full[i], to; from < end && (to = Math.Min(((from / length) + 1) * length, end)) <= upTo; from = to)
+                yield return (from, to);
+        }
+    }
+
+    private async Task MergeAsync(LogFileKind kind, long from, long to, CancellationToken token)
+    {
+        if (Array.Exists(log.Index.EndingAt(to), file => file.Kind == kind && file.From == from) || log.Index.FindWay(to, from) is not { } way)
+            return;
+        List<BackupFile> files = await log.OpenAsync(way, token);
+        BackupLink merged = BackupChain.Combine([.. files.Select(file => file.ReadAlone(token))]);
+        await log.AddVerifiedAsync(kind, from, Merged(files[^1].Head, files[0].Head.Since, merged.Sections),
+            merged.Pages.SelectMany(page => page).Where(row => !(row.IsDeletion && settings.Faults.Has(FaultPoint.MergeDropsDeletions))),
+            Pace(token), token);
+    }
+
+    /// <summary>A file that cannot be read, as with an earlier key, is not known to be old. It goes with a later full backup.</summary>
+    private async Task<bool> IsOlderAsync(LogFile file, TimeSpan age, LogStamp now, CancellationToken token)
+    {
+        long written;
+        bool isKnown;
+        lock (_lock) isKnown = _ages.TryGetValue(file.File.Name, out written);
+        if (!isKnown)
+        {
+            try
+            {
+                written = (await log.OpenAsync(file, token)).Head.Log!.AgeMilliseconds;
+            }
+            catch (BackupException)
+            {
+                written = long.MaxValue;
+            }
+            lock (_lock) _ages[file.File.Name] = written;
+        }
+        return now.AgeMilliseconds - written >= age.TotalMilliseconds;
+    }
+
+    /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
+    private async Task RemoveAsync(LogFile[] outdated, LogFile replacement, CancellationToken token)
+    {
+        if (outdated is []) return;
+        try
+        {
+            await (await log.OpenAsync(replacement, token)).VerifyAsync(token);
+        }
+        catch (BackupException)
+        {
+            log.Index.Exclude(replacement);
+            throw;
+        }
+        foreach (LogFile file in outdated)
+        {
+            await log.RemoveAsync(file, token);
+            lock (_lock) _ages.Remove(file.File.Name);
+        }
+    }
+
+    /// <summary>Removes the scheduled backups that the store took before its backups were continuous.</summary>
+    private async Task RemoveEarlierBackupsAsync(LogFile first, CancellationToken token)
+    {
+        var catalog = new BackupCatalog(log.Others);
+        if (catalog.All is not [.., var last] || last.Moment >= (await log.OpenAsync(first, token)).Head.Moment) return;
+        foreach (StoredBackup backup in catalog.Pointers.Concat(catalog.All.Reverse())) await log.Place.DeleteAsync(backup.File.Name, token);
+        await log.ListAsync(token);
+    }
+}

@@ -1,0 +1,191 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>One store's continuous backup in a place. See <see cref="LogFile"/> for its files. Thread-safe.</summary>
+/// <param name="folder">The store's folder, with its slash; empty if that is the place itself.</param>
+/// <param name="readKey">Is called for each file, so that a new key needs no restart.</param>
+internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupKey?> readKey)
+{
+    private const int OpenedAtOnce = 16;
+
+    /// <summary>A long log is listed less often, so that listing it costs about the same in each hour.</summary>
+    private static readonly TimeSpan PausePerFile = TimeSpan.FromMilliseconds(5);
+
+    public IBackupPlace Place => place;
+
+    public string Folder => folder;
+
+    public LogIndex Index { get; } = new();
+
+    /// <summary>The other files in the store's folder, as of the last full listing.</summary>
+    public IReadOnlyList<PlacedFile> Others { get; private set; } = [];
+
+    /// <summary>The least time between two full listings.</summary>
+    public TimeSpan ListingPause { get; private set; }
+
+    /// <summary>Whether a listing has shown the marker that a promotion leaves. Nothing removes it.</summary>
+    public bool HasMarker => Others.Any(file => file.Name == MarkerName);
+
+    private string MarkerName => $"{folder}log/promoted";
+
+    /// <summary>The logs among the files of a place.</summary>
+    public static SegmentLog[] AllIn(IBackupPlace place, IEnumerable<PlacedFile> files, BackupKey? key) =>
+    [
+        .. files.Select(LogFile.Of).OfType<LogFile>().GroupBy(file => file.Folder).Select(store =>
+        {
+            var log = new SegmentLog(place, store.Key, () => key);
+            foreach (LogFile file in store) log.Index.Add(file);
+            return log;
+        }),
+    ];
+
+    public override string ToString() => place.Describe($"{folder}log");
+
+    public Task ListAsync(CancellationToken token) => Index.RefreshAsync(async () =>
+    {
+        ILookup<bool, (PlacedFile File, LogFile? Own)> files =
+            (await place.ListAsync(folder, isDeep: true, token)).Select(file => (file, Own(file))).ToLookup(file => file.Item2 is null);
+        (Others, ListingPause) = ([.. files[true].Select(file => file.File)], files[false].Count() * PausePerFile);
+        return files[false].Select(file => file.Own!);
+    }, _ => true);
+
+    /// <summary>Lists the segments from a position on. It lists all files if the segment at that position is gone.</summary>
+    public async Task ListFromAsync(long position, CancellationToken token)
+    {
+        await Index.RefreshAsync(async () =>
+        {
+            List<PlacedFile> files = [];
+            for (long next = position; await place.ListAsync(LogFile.SegmentFolderOf(folder, next), isDeep: false, token) is [_, ..] some;
+                next += LogFile.SegmentsInFolder)
+                files.AddRange(some);
+            return files.Select(Own).OfType<LogFile>();
+        }, file => file.Kind == LogFileKind.Second && file.To >= position);
+        // Segments are removed oldest first, so all later ones are there if this one is.
+        if (Index.EndingAt(position) is not [{ Kind: LogFileKind.Second }, ..]) await ListAsync(token);
+    }
+
+    /// <summary>Asks the place for one segment; null if it does not have it.</summary>
+    public async Task<LogFile?> FindSegmentAsync(long position, CancellationToken token)
+    {
+        if (await place.FindAsync(LogFile.NameOf(folder, LogFileKind.Second, position - 1, position), token) is not { } found) return null;
+        LogFile segment = LogFile.Of(found)!;
+        Index.Add(segment);
+        return segment;
+    }
+
+    /// <exception cref="BackupException">The file is not what its name says, or the key does not fit.</exception>
+    public async Task<BackupFile> OpenAsync(LogFile file, CancellationToken token)
+    {
+        BackupFile opened = await BackupFile.OpenAsync(file.File.In(place), readKey(), token);
+        return opened.Head.Log?.Position == file.To && (opened.Head.Since is null) == (file.Kind == LogFileKind.Full)
+            && (opened.Head.Since is null || opened.Head.Sections is not null)
+            ? opened
+            : throw new BackupException("BadBackup", $"'{opened.Path}' is not the file that its name says; restore an earlier time");
+    }
+
+    /// <summary>Opens the files of a way, and links each to the one before it.</summary>
+    /// <exception cref="BackupException">A file does not build on the one before it.</exception>
+    public async Task<List<BackupFile>> OpenAsync(List<LogFile> way, CancellationToken token)
+    {
+        List<BackupFile> files = [];
+        foreach (LogFile[] some in way.Chunk(OpenedAtOnce))
+        {
+            Task<BackupFile>[] opening = [.. some.Select(file => OpenAsync(file, token))];
+            await Tasks.AwaitAllAsync(opening);
+            foreach (Task<BackupFile> opened in opening) files.Add(await opened);
+        }
+        foreach ((BackupFile earlier, BackupFile later) in files.Zip(files.Skip(1)))
+        {
+            later.Earlier = later.Head.Since == earlier.Head.Id ? earlier : throw new BackupException("BadBackup",
+                $"'{later.Path}' does not build on '{earlier.Path}'; restore a time up to {earlier.Head.Moment.UtcDateTime:s}Z");
+        }
+        return files;
+    }
+
+    /// <summary>Opens a cut with its chain.</summary>
+    /// <exception cref="BackupException">A file on the way is missing or damaged.</exception>
+    public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
+    {
+        if (Index.FindWay(position) is { } way) return (await OpenAsync(way, token))[^1];
+        string advice = Index.FindRestorable().FindAll(earlier => earlier < position) is [.., var last]
+            ? $"name '{place.Describe(Index.EndingAt(last)[0].File.Name)}' to restore the last moment before that"
+            : "restore a later time";
+        throw new BackupException("FileNotFound", $"'{this}' lacks a file on the way to its position {position}; put it back, or {advice}");
+    }
+
+    /// <summary>Writes a file unless it exists. The file leads to the position in its head.</summary>
+    /// <param name="onWritten">Is called after each block, with the size of the keys and values so far.</param>
+    /// <returns>The file and the number of its rows; null if it exists.</returns>
+    public async Task<(LogFile File, long Rows)?> TryAddAsync(LogFileKind kind, long from, BackupHead head,
+        IAsyncEnumerable<BackupRow> rows, Func<long, ValueTask>? onWritten, CancellationToken token)
+    {
+        string name = LogFile.NameOf(folder, kind, from, head.Log!.Position);
+        (long count, long length) = (0, 0);
+        bool isNew = await place.TryCreateAsync(name, async write =>
+        {
+            BackupWriter? writer = null;
+            using (writer = new BackupWriter(readKey(), async bytes =>
+            {
+                length += bytes.Length;
+                await write(bytes);
+                if (onWritten is not null) await onWritten(writer!.KeyValueBytes);
+            }))
+                count = await writer.WriteAsync(head, rows);
+        }, token);
+        return isNew ? (LogFile.Of(new PlacedFile(name, length))!, count) : null;
+    }
+
+    /// <summary>Writes a merged file or a full backup, and reads it back. A file that exists holds the same.</summary>
+    public async Task AddVerifiedAsync(LogFileKind kind, long from, BackupHead head, IAsyncEnumerable<BackupRow> rows,
+        Func<long, ValueTask>? onWritten, CancellationToken token)
+    {
+        (LogFile File, long Rows)? added = await TryAddAsync(kind, from, head, rows, onWritten, token);
+        LogFile file = added?.File ?? LogFile.Of(await place.FindAsync(LogFile.NameOf(folder, kind, from, head.Log!.Position), token)
+            ?? throw new IOException($"A file of '{this}' was removed while it was written."))!;
+        try
+        {
+            BackupFile stored = await OpenAsync(file, token);
+            (long kept, long deletions) = await stored.VerifyAsync(token);
+            if (stored.Head.Id != head.Id || kept + deletions != (added?.Rows ?? kept + deletions))
+                throw new BackupException("BadBackup", $"'{stored.Path}' does not hold what was written to it");
+        }
+        catch (BackupException)
+        {
+            // A restore would prefer it to the files that it was made from.
+            await RemoveAsync(file, token);
+            throw;
+        }
+        Index.Remove(file);
+        Index.Add(file);
+    }
+
+    public async Task RemoveAsync(LogFile file, CancellationToken token)
+    {
+        await place.DeleteAsync(file.File.Name, token);
+        Index.Remove(file);
+    }
+
+    /// <summary>Leaves the marker of a promotion.</summary>
+    public Task AddMarkerAsync(Guid successor, CancellationToken token) => TryAddTextAsync(
+        MarkerName, $"The standby {successor:N} was promoted. The store of this folder must never serve again.\n", token);
+
+    /// <summary>Some servers ignore the condition of a write. Two silos could then both take one position.</summary>
+    /// <exception cref="BackupException">The place overwrites files that exist.</exception>
+    public async Task RequireConditionalWritesAsync(CancellationToken token)
+    {
+        const string Text = "Shows that this destination refuses to overwrite a file.\n";
+        string name = $"{folder}log/probe";
+        if (await place.FindAsync(name, token) is null) await TryAddTextAsync(name, Text, token);
+        if (await TryAddTextAsync(name, Text, token))
+        {
+            throw new BackupException("Unsupported", $"'{place.Describe("")}' overwrites a file although it is told not to, so it "
+                + "cannot keep continuous backups; use a server that supports If-None-Match");
+        }
+    }
+
+    private Task<bool> TryAddTextAsync(string name, string text, CancellationToken token) =>
+        place.TryCreateAsync(name, write => write(System.Text.Encoding.ASCII.GetBytes(text)).AsTask(), token);
+
+    private LogFile? Own(PlacedFile file) => LogFile.Of(file) is { } found && found.Folder == folder ? found : null;
+}

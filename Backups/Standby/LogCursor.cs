@@ -1,0 +1,93 @@
+namespace Orleans.Raft.Backups;
+
+/// <summary>Finds the file that takes a standby further, mostly without listing the log. Calls must not overlap.</summary>
+internal sealed class LogCursor(SegmentLog log, TimeProvider time)
+{
+    public const string HoleCode = "FileNotFound";
+
+    /// <summary>Only a listing shows the segments behind a hole.</summary>
+    private static readonly TimeSpan ListingPeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>A standby whose cut is this old looks for merged files, which are faster.</summary>
+    private static readonly TimeSpan FarBehind = TimeSpan.FromMinutes(5);
+
+    private long? _listedAt, _allListedAt;
+
+    public SegmentLog Log => log;
+
+    public BackupException Hole(long position) => new(HoleCode,
+        $"'{log}' lacks a sound file after its position {position}; the standby continues once the first cluster has taken a full backup");
+
+    public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
+    {
+        await log.ListAsync(token);
+        return await log.OpenCutAsync(position, token);
+    }
+
+    /// <summary>The head of the last file that the listings have shown.</summary>
+    public async Task<BackupHead> ReadLastAsync(CancellationToken token)
+    {
+        if (log.Index.EndingAt(log.Index.Tip) is [var last, ..]) return (await log.OpenAsync(last, token)).Head;
+        // Only its position is needed to follow it.
+        return new BackupHead(Guid.Empty, time.GetUtcNow(), 0, null, null) { Log = new LogStamp(log.Index.Tip, 0, 0) };
+    }
+
+    public async Task<bool> IsLastAsync(long position, CancellationToken token) =>
+        log.Index.Tip <= position && await log.FindSegmentAsync(position + 1, token) is null;
+
+    /// <summary>Opens and verifies a file that leads on from a cut; null if that is the last one.</summary>
+    /// <exception cref="BackupException">The log continues, but not from this cut.</exception>
+    public async Task<BackupFile?> FindNextAsync(Guid cut, DateTimeOffset moment, CancellationToken token)
+    {
+        long position = LogFile.PositionIn(cut)!.Value;
+        if (IsDue(_listedAt, ListingPeriod))
+        {
+            await log.ListFromAsync(position, token);
+            _listedAt = time.GetTimestamp();
+        }
+        if (await IsLastAsync(position, token)) return null;
+        bool isFar = time.GetUtcNow() - moment > FarBehind && log.Index.Tip > position + 1;
+        if (isFar && IsDue(_allListedAt, FarBehind)) await ListAllAsync(token);
+        if (await TryOpenAsync(cut, position, token) is { } next) return next;
+        if (IsDue(_allListedAt, log.ListingPause)) await ListAllAsync(token);
+        return await TryOpenAsync(cut, position, token) ?? throw Hole(position);
+    }
+
+    private bool IsDue(long? last, TimeSpan period) => last is null || time.GetElapsedTime(last.Value) >= period;
+
+    private async Task ListAllAsync(CancellationToken token)
+    {
+        await log.ListAsync(token);
+        _allListedAt = time.GetTimestamp();
+    }
+
+    /// <summary>A merged file also leads on from the cuts within it. A full backup is the last resort.</summary>
+    private async Task<BackupFile?> TryOpenAsync(Guid cut, long position, CancellationToken token)
+    {
+        IEnumerable<LogFile> files = log.Index.Tip == position + 1 ? log.Index.EndingAt(position + 1) : log.Index.All().Where(log.Index.IsUsable);
+        foreach (LogFile file in files.Where(file => file.To > position && (file.From <= position || file.Kind == LogFileKind.Full))
+            .OrderBy(file => (file.Kind == LogFileKind.Full, file.From < position, -file.To)))
+        {
+            try
+            {
+                BackupFile opened = await log.OpenAsync(file, token);
+                // A damaged file must be found before a part of it is loaded.
+                await opened.VerifyAsync(token);
+                if (file.From != position || opened.Head.Since == cut) return opened;
+            }
+            catch (BackupException damage) when (damage.Code == "BadBackup")
+            {
+                // Another file may lead on.
+            }
+            catch (IOException)
+            {
+                // The file may have been merged and removed.
+                _listedAt = _allListedAt = null;
+                log.Index.Remove(file);
+                throw;
+            }
+            log.Index.Exclude(file);
+        }
+        return null;
+    }
+}

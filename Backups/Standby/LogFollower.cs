@@ -1,0 +1,235 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>
+/// Keeps a standby equal to the last cut of a log, and promotes it. One silo at a time should run it, but several do no harm:
+/// each step changes the <see cref="StandbyRecord"/> only if it is as this silo has read it. Calls must not overlap.
+/// </summary>
+/// <param name="client">Must reach the store although the silo has closed it.</param>
+/// <param name="restore">Decides how the first backup is loaded.</param>
+internal sealed class LogFollower(
+    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, StartRestore restore, ILogEvents events, FaultPoints faults = default)
+    : IAsyncDisposable
+{
+    private const string LoadWork = "restore";
+
+    /// <summary>A first cluster that is busy takes a position every second.</summary>
+    private const int MostClaims = 30;
+
+    private static readonly TimeSpan CaughtUpPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>How often a standby whose log stands still looks for a store that has taken the place of the one it follows.</summary>
+    private static readonly TimeSpan OtherStorePeriod = TimeSpan.FromMinutes(10);
+
+    private StandbyRecord _record = null!;
+    private ReadOnlyMemory<byte>? _stored;
+    private LogCursor? _cursor;
+    private SegmentLoader? _loader;
+    private long _savedAt, _advancedAt = client.Time.GetTimestamp();
+    private string? _otherStore;
+
+    /// <summary>Whether the last step has failed.</summary>
+    public bool HasFailed { get; private set; }
+
+    private TimeProvider Time => client.Time;
+
+    /// <summary>Applies the next file, or serves a wish for the promotion. A failure goes into the record.</summary>
+    /// <returns>Whether more work is waiting.</returns>
+    /// <exception cref="KeyValueException">The record cannot be read or written.</exception>
+    public async Task<bool> StepAsync(CancellationToken token)
+    {
+        (StandbyRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Standby.ReadAsync(client, token);
+        if (record is not { IsPromoted: false }) return false;
+        if (record.BaseVersion != _loader?.BaseVersion) await DisposeAsync();
+        (_record, _stored, HasFailed) = (record, stored, false);
+        Guid? wish = (await BackupRecords.Promotion.ReadAsync(client, token)).Record?.Id;
+        try
+        {
+            if (wish != record.Served) await PromoteAsync(token);
+            else if (record.Moment is null) await LoadFirstAsync(token);
+            else if (!await TryApplyNextAsync(token))
+            {
+                await NoteCaughtUpAsync(token);
+                return false;
+            }
+            return true;
+        }
+        catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException
+            or UpgradeNeededException or StoreFullException or ArgumentException or AdministrationRefusedException)
+        {
+            HasFailed = true;
+            StandbyRecord failed = wish != record.Served ? _record with { Served = wish, Refusal = failure.Message } : _record with { Problem = failure.Message };
+            if (failed != _record) await SaveAsync(failed, token);
+            return false;
+        }
+    }
+
+    /// <summary>Makes the next load begin with a new base version, because an earlier one may still arrive.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        SegmentLoader? ended = _loader;
+        _loader = null;
+        if (ended is not null) await ended.DisposeAsync();
+    }
+
+    private LogCursor Cursor => _cursor ??= new LogCursor(new SegmentLog(place, _record.Folder!, readKey), Time);
+
+    private long Position => LogFile.PositionIn(_record.Cut!.Value)!.Value;
+
+    private async Task SaveAsync(StandbyRecord record, CancellationToken token, Func<StoreTransaction, StoreTransaction>? add = null)
+    {
+        StoreTransaction write = BackupRecords.Standby.Require(BackupRecords.Standby.Put(new StoreTransaction(client), record), _stored);
+        if (!(await (add?.Invoke(write) ?? write).CommitAsync(token)).Committed)
+            throw new UnavailableException("Another silo has continued the standby's work.");
+        (_record, _stored, _savedAt) = (record, BackupRecords.Standby.Encode(record), Time.GetTimestamp());
+    }
+
+    private async Task LoadFirstAsync(CancellationToken token)
+    {
+        (string folder, BackupFile cut) = _record.Cut is null
+            ? await ChooseAsync(token)
+            : (_record.Folder!, await Cursor.OpenCutAsync(Position, token));
+        var loading = new ClusterRestore(client, cut) { Filler = await restore.MakeFillerAsync(token) };
+        if (_record.Cut is null)
+        {
+            long baseVersion = await loading.PrepareAsync(token);
+            await SaveAsync(_record with { Folder = folder, Place = place.Describe(folder), Cut = cut.Head.Id, BaseVersion = baseVersion, Problem = null }, token);
+        }
+        try
+        {
+            long rows = await loading.FillAsync(_record.BaseVersion, (done, all) => events.NoteProgress(LoadWork, done, Math.Max(1, all)), token);
+            await SaveAsync(_record with { Moment = cut.Head.Moment, IsComplete = cut.Head.Log!.IsSealed, Problem = null }, token);
+            events.Inform($"The standby has loaded {rows} rows, and now follows {_record.Place}");
+        }
+        finally
+        {
+            events.NoteProgress(LoadWork, 0, 0);
+        }
+    }
+
+    private async Task<(string Folder, BackupFile Cut)> ChooseAsync(CancellationToken token) =>
+        await FindLatestAsync(token) switch
+        {
+            { Backup.Head.Log.Successor: not null } => throw new BackupException("FileNotFound",
+                $"a standby was promoted, and has no full backup in '{place.Describe("")}' yet"),
+            { Backup.Head.Log: not null } found => found,
+            _ => throw new BackupException("FileNotFound",
+                $"'{place.Describe("")}' holds no continuous backup; set Backup:Continuous in the cluster to follow"),
+        };
+
+    // The source is not disposed, because the place is the caller's.
+    private Task<(string Folder, BackupFile Backup)?> FindLatestAsync(CancellationToken token) =>
+        new BackupSource(place, readKey()).ChooseLatestAsync(Time.GetUtcNow(), token);
+
+    private async Task NoteCaughtUpAsync(CancellationToken token)
+    {
+        if (Time.GetElapsedTime(_advancedAt) >= OtherStorePeriod)
+        {
+            _advancedAt = Time.GetTimestamp();
+            _otherStore = await FindLatestAsync(token) is { } latest && (latest.Folder != _record.Folder || latest.Backup.Head.Log is null)
+                ? $"'{latest.Backup.Path}' is newer than the log that this standby follows; to follow it, begin with empty data directories"
+                : null;
+        }
+        if (_record.CaughtUp is null || _record.Problem != _otherStore || Time.GetElapsedTime(_savedAt) >= CaughtUpPeriod)
+            await SaveAsync(_record with { CaughtUp = Time.GetUtcNow(), Problem = _otherStore }, token);
+    }
+
+    /// <returns>False if the standby holds the last cut.</returns>
+    private async Task<bool> TryApplyNextAsync(CancellationToken token)
+    {
+        if (await Cursor.FindNextAsync(_record.Cut!.Value, _record.Moment!.Value, token) is not { } file)
+            return _record.Target is null ? false : throw Cursor.Hole(Position);
+        LogStamp stamp = file.Head.Log!;
+        if (stamp.Successor is { } successor && (successor != _record.Store || stamp.Position == Position + 1))
+        {
+            await EndAsync(file.Head, token);
+            return true;
+        }
+        await BeginLoadsAsync(file.Head.HighestVersion, token);
+        await SaveAsync(_record with { Target = Math.Max(_record.Target ?? 0, stamp.Position) }, token);
+        try
+        {
+            await _loader!.LoadAsync(file);
+        }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+        (_advancedAt, _otherStore) = (Time.GetTimestamp(), null);
+        await SaveAsync(_record with
+        {
+            Cut = file.Head.Id,
+            Moment = file.Head.Moment,
+            IsComplete = stamp.IsSealed,
+            Target = _record.Target > stamp.Position ? _record.Target : null,
+            CaughtUp = await Cursor.IsLastAsync(stamp.Position, token) ? Time.GetUtcNow() : _record.CaughtUp,
+            Problem = null,
+        }, token);
+        return true;
+    }
+
+    private async Task BeginLoadsAsync(long highestVersion, CancellationToken token)
+    {
+        if (_loader?.BaseVersion >= highestVersion) return;
+        await DisposeAsync();
+        await SaveAsync(_record with { BaseVersion = SegmentLoader.NextBaseVersion(_record.BaseVersion, highestVersion, Time.GetUtcNow()) }, token);
+        var loader = new SegmentLoader(client, _record.BaseVersion, token);
+        try
+        {
+            await loader.BeginAsync();
+        }
+        catch
+        {
+            await loader.DisposeAsync();
+            throw;
+        }
+        _loader = loader;
+    }
+
+    /// <summary>Takes the log's next position. From then on, the first cluster cannot extend it.</summary>
+    private async Task PromoteAsync(CancellationToken token)
+    {
+        if (_record.Moment is null && !(faults.Has(FaultPoint.PromotedBeforeLoad) && _record.Cut is not null))
+            throw new BackupException("Refused", StandbyControl.NotLoaded);
+        _record = _record with { Moment = _record.Moment ?? Time.GetUtcNow() };
+        await Cursor.Log.RequireConditionalWritesAsync(token);
+        for (int claims = 0; claims <= MostClaims; claims++)
+        {
+            await Cursor.Log.ListFromAsync(Position, token);
+            try
+            {
+                while (!_record.IsPromoted && await TryApplyNextAsync(token)) continue;
+            }
+            catch (BackupException hole) when (hole.Code == LogCursor.HoleCode && _record.Target is null)
+            {
+                // What follows a hole is of no use. The standby serves the cut that it has.
+            }
+            if (_record.IsPromoted) return;
+            BackupHead last = await Cursor.ReadLastAsync(token);
+            if (last.Log!.Successor is not null) await EndAsync(last, token);
+            if (_record.IsPromoted) return;
+            BackupHead claim = SegmentShipper.NextHead(client, last, last.Log.Position + 1, last.Moment, TimeSpan.Zero);
+            await Cursor.Log.TryAddAsync(LogFileKind.Second, last.Log.Position, claim with { Log = claim.Log! with { Successor = _record.Store } },
+                AsyncEnumerable.Empty<BackupRow>(), onWritten: null, token);
+        }
+        throw new BackupException("Refused", "the first cluster keeps extending the log; demote it or stop it, and try again");
+    }
+
+    /// <summary>Makes the standby serve, because the log ends with its promotion.</summary>
+    private async Task EndAsync(BackupHead claim, CancellationToken token)
+    {
+        if (claim.Log!.Successor != _record.Store)
+            throw new BackupException("Refused", "another standby was promoted; to follow it, begin with empty data directories");
+        if (_record.Target is not null) throw Cursor.Hole(Position);
+        await Cursor.Log.AddMarkerAsync(_record.Store, token);
+        await DisposeAsync();
+        await BeginLoadsAsync(claim.HighestVersion, token);
+        await DisposeAsync();
+        await SaveAsync(_record with { IsPromoted = true, Problem = null, Refusal = null }, token, write => BackupRecords.Schedule.Put(
+            BackupRecords.Restore.Put(write, new RestoreRecord(_record.Cut, _record.BaseVersion, HasEnded: true)), new ScheduleRecord(_record.Store)));
+        events.Inform($"The standby is promoted, and serves the store as of {_record.Moment!.Value.UtcDateTime:s}Z");
+    }
+}

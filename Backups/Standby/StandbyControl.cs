@@ -1,0 +1,108 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>What people ask of a standby and of the cluster that it follows. The silos see the wishes in the store's records.</summary>
+internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, FaultPoints faults = default)
+{
+    public const string NotLoaded = "the standby has not loaded its first backup yet, so it has no moment to serve";
+
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(2);
+
+    /// <summary>Makes a new store a standby, unless it is or was one.</summary>
+    /// <exception cref="BackupException">The store has other data.</exception>
+    public static async Task<StandbyRecord> EnlistAsync(KvClient client, CancellationToken token)
+    {
+        while (true)
+        {
+            if ((await BackupRecords.Standby.ReadAsync(client, token)).Record is { } known) return known;
+            bool isWritten = await new StartRestore(client, client.Time).HasBeenWrittenAsync(token);
+            // The write that was seen may be that of another silo's record.
+            if (isWritten && (await BackupRecords.Standby.ReadAsync(client, token)).Record is null)
+            {
+                throw new BackupException("Refused",
+                    "the store has been written to, so it cannot become a standby; begin with empty data directories, or leave out Follow");
+            }
+            StoreTransaction write = BackupRecords.Restore.Require(BackupRecords.Standby.Require(new StoreTransaction(client), null), null);
+            write = BackupRecords.Standby.Put(write, new StandbyRecord(LogFile.NewId((long)(client.NextRandom() >> 16), client.NextRandom())));
+            await BackupRecords.Restore.Put(write, new RestoreRecord(null, 0, HasEnded: false) { Follows = true }).CommitAsync(token);
+        }
+    }
+
+    /// <summary>Says what a promotion would do.</summary>
+    /// <exception cref="BackupException">The cluster cannot be promoted.</exception>
+    public async Task<string> PlanPromotionAsync(CancellationToken token) => (await BackupRecords.Standby.ReadAsync(store, token)).Record switch
+    {
+        null => throw new BackupException("Refused", "this cluster is not a standby"),
+        { IsPromoted: true } promoted => $"This cluster was promoted already. {Describe(promoted)}",
+        { Moment: null } when !faults.Has(FaultPoint.PromotedBeforeLoad) => throw new BackupException("Refused", NotLoaded),
+        { IsComplete: true } standby =>
+            $"The standby will serve the store as of {standby.Moment?.UtcDateTime:s}Z. The first cluster is demoted, so no write is lost.",
+        var standby => $"The standby will serve the store as of {standby.Moment?.UtcDateTime:s}Z, or of a later moment that reaches the "
+            + "destination first. Writes after that are lost. Stop the first cluster: if it cannot reach the destination, it keeps serving."
+            + (standby.Problem is null ? "" : $" The standby does not advance: {standby.Problem}."),
+    };
+
+    /// <summary>Promotes the standby, and says which moment it serves.</summary>
+    /// <exception cref="BackupException">The promotion was refused, or has failed.</exception>
+    /// <exception cref="OutcomeUnknownException">No silo has answered in time.</exception>
+    public async Task<string> PromoteAsync(Guid wish, CancellationToken token)
+    {
+        await PlanPromotionAsync(token);
+        await BackupRecords.Promotion.WriteAsync(store, new BackupWish(wish), token);
+        StandbyRecord answered = await WaitAsync(BackupRecords.Standby, record => record.IsPromoted || record.Served == wish,
+            "The standby is not promoted yet, but still may be. See `status`.", token);
+        return answered.IsPromoted
+            ? Describe(answered)
+            : throw new BackupException("Refused", $"the standby is not promoted: {answered.Refusal}");
+    }
+
+    /// <summary>Says what a demotion would do.</summary>
+    /// <exception cref="BackupException">The cluster's last writes could not be shipped.</exception>
+    public async Task<string> PlanDemotionAsync(CancellationToken token)
+    {
+        if ((await BackupRecords.Retirement.ReadAsync(store, token)).Record is { } retired)
+            return retired.IsReplaced ? throw new BackupException("Refused", retired.Reason) : "This cluster was demoted already.";
+        return (await BackupRecords.Schedule.ReadAsync(store, token)).Record switch
+        {
+            { Log.AwaitsFull: false, Good: not null, Failure: null } record =>
+                $"This cluster stops serving for good, and ships its last writes to {record.Place}. This cannot be undone. "
+                + "Check first that its standby follows.",
+            { Log: not null } record => throw new BackupException("Refused",
+                $"the continuous backup is not up to date ({record.Failure?.Message ?? "a full backup is under way"}), so writes could be lost"),
+            _ => throw new BackupException("Refused", "this cluster has no continuous backup that a standby could follow"),
+        };
+    }
+
+    /// <summary>Makes the cluster stop serving, and waits until the destination has its last write.</summary>
+    /// <inheritdoc cref="PromoteAsync"/>
+    public async Task<string> DemoteAsync(CancellationToken token)
+    {
+        await PlanDemotionAsync(token);
+        await BackupRecords.Retirement.TryWriteAsync(store, null, new RetirementRecord(IsReplaced: false), token);
+        ScheduleRecord shipped = await WaitAsync(BackupRecords.Schedule, record => record.Log is { IsComplete: true },
+            "The cluster is demoted, but its last writes are not shipped yet. See `backups`, and run this again.", token);
+        return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.";
+    }
+
+    private static string Describe(StandbyRecord promoted) => $"It serves the store as of {promoted.Moment?.UtcDateTime:s}Z. "
+        + (promoted.IsComplete ? "No write was lost." : "Later writes are lost. Stop the first cluster if it still runs.");
+
+    private async Task<T> WaitAsync<T>(RecordRow<T> row, Func<T, bool> isDone, string unknown, CancellationToken token) where T : class
+    {
+        for (long began = time.GetTimestamp(); time.GetElapsedTime(began) < LongestWait; await Task.Delay(PollPeriod, time, token))
+        {
+            try
+            {
+                if ((await row.ReadAsync(store, token)).Record is { } record && isDone(record)) return record;
+            }
+            catch (UnavailableException)
+            {
+                // The wish is stored, so only its outcome counts.
+            }
+        }
+        throw new OutcomeUnknownException(unknown);
+    }
+}
