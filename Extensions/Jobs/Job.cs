@@ -15,6 +15,9 @@ internal abstract class Job(string name, TimeSpan pause)
     /// <summary>False if this host's settings leave nothing to do.</summary>
     public virtual bool IsNeeded => true;
 
+    /// <summary>Whether the job waits for the <see cref="ApplicationGate"/>.</summary>
+    public virtual bool ServesApplication => true;
+
     /// <summary>Whether the job is done for good.</summary>
     public bool HasEnded { get; protected set; }
 

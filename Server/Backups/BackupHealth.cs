@@ -12,15 +12,26 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     /// </summary>
     private static readonly TimeSpan Allowance = TimeSpan.FromMinutes(5);
 
+    /// <summary>A continuous backup, or a standby, may be this far behind, beyond two periods.</summary>
+    private static readonly TimeSpan MostBehind = TimeSpan.FromSeconds(30);
+
     private readonly BackupSettings _settings;
     private readonly Meter _meter = new(StoreMetrics.Name);
     private readonly ObservedAge _good = new(TimeProvider.System);
+    private readonly ObservedAge _caughtUp = new(TimeProvider.System);
     private volatile ScheduleRecord? _record;
 
     public BackupHealth(BackupSettings settings)
     {
         _settings = settings;
+        if (settings.Follow is not null)
+        {
+            _meter.CreateObservableGauge("raft.standby_behind_seconds", () => IsStandby ? _caughtUp.Age.TotalSeconds : 0, "s",
+                "The time since a standby last held all that its destination had.");
+        }
         if (settings.To is null) return;
+        _meter.CreateObservableGauge("raft.backup_at_risk_seconds", () => AtRisk.TotalSeconds, "s",
+            "How many seconds of writes a loss of all disks would cost.");
         _meter.CreateObservableGauge("raft.backup_age_seconds", () => Age.TotalSeconds, "s",
             "The age of the last good scheduled backup, or of the silo while there is none.");
         _meter.CreateObservableGauge("raft.backup_failed_attempts", () => _record?.Failure is { } failure
@@ -29,13 +40,25 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     }
 
     /// <summary>The age of the last good backup, as a sentence.</summary>
-    public string Summary => _settings.To is null ? "no backups are scheduled"
+    public string Summary => IsStandby ? StandbySummary
+        : _settings.To is null ? "no backups are scheduled"
         : _record?.Good is null ? "there is no good backup yet"
+        : _settings.Continuous is not null ? $"{(long)AtRisk.TotalSeconds} s of writes are at risk"
         : $"the last good backup is {(long)Age.TotalSeconds} s old";
 
     public bool IsScheduled => _settings.To is not null;
 
-    public string? Problem => _settings.To is null ? null
+    /// <summary>Null unless this silo has <c>Follow</c>, and has read the record.</summary>
+    public StandbyRecord? Standby { get; private set; }
+
+    public RetirementRecord? Retirement { get; set; }
+
+    public KeyValue.IKeyValueStore? Store { get; set; }
+
+    public string? Problem => IsStandby ? StandbyProblem
+        : Retirement is not null ? Retirement.Reason
+        : _settings.To is null ? null
+        : _settings.Continuous is { } log ? AtRisk > MostBehind + (2 * log.Every) ? $"{Summary}{Cause}" : null
         : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
         : Age > (2 * (_settings.Every + (_record?.Good?.Took ?? TimeSpan.Zero))) + Allowance
             ? $"{Summary}, although one is due every {(long)_settings.Every.TotalSeconds} s"
@@ -45,6 +68,28 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     /// Counts from this silo's start while there is no good backup, so that an alert on it still fires.
     /// </summary>
     private TimeSpan Age => _good.Age;
+
+    private TimeSpan AtRisk => IsStandby || _record is { Log.IsComplete: true } ? TimeSpan.Zero : Age;
+
+    private string Cause => _record?.Failure is { } failure ? $": {failure.Message}"
+        : _record is { Log.AwaitsFull: true } ? ", until a full backup is complete"
+        : "";
+
+    private bool IsStandby => _settings.Follow is not null && Standby is not { IsPromoted: true };
+
+    private string StandbySummary => Standby?.Moment is { } moment
+        ? $"this standby holds the store as of {moment.UtcDateTime:s}Z, and is {(long)_caughtUp.Age.TotalSeconds} s behind its destination"
+        : "this standby has not loaded its first backup yet";
+
+    private string? StandbyProblem => Standby?.Problem is { } problem ? $"{StandbySummary}: {problem}"
+        : Standby?.Moment is null || _caughtUp.Age > MostBehind ? StandbySummary
+        : null;
+
+    public StandbyRecord Note(StandbyRecord record)
+    {
+        _caughtUp.Note(record.CaughtUp, TimeSpan.Zero);
+        return Standby = record;
+    }
 
     public ScheduleRecord? Note(ScheduleRecord? record)
     {

@@ -23,7 +23,7 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     private readonly ObservedAge _attempt = new(runtime.Time);
     private IBackupPlace? _place;
 
-    public override bool IsNeeded => settings.To is not null;
+    public override bool IsNeeded => settings is { To: not null, Continuous: null };
 
     public override async Task RunAsync(CancellationToken token)
     {

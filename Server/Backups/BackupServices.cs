@@ -6,19 +6,23 @@ using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Registers scheduled backups and the restore at the start.</summary>
+/// <summary>Registers scheduled and continuous backups, the restore at the start, and the standby.</summary>
 internal static class BackupServices
 {
     public static void AddBackups(this IServiceCollection services, Func<IServiceProvider, BackupSettings> settings)
     {
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
         services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
+        services.AddSingleton(provider => new ApplicationGate(isOpen: provider.GetRequiredService<BackupSettings>().Follow is null));
+        services.AddSingleton<SiloRole>().AddSingleton<SiloLogEvents>().AddJob<ShippingJob>().AddJob<StandbyJob>();
+        services.AddSingleton<IConfigureGrainTypeComponents, ClosedActivations>().AddSingleton(DeferringLifecycle.Choose);
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
         {
             store.WhyHeldBack = SiloRestore.Reason;
-            if (backups.RestoreFrom is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
+            if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
+            if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
     }
 

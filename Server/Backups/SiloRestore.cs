@@ -60,12 +60,27 @@ internal sealed partial class SiloRestore(
         }
     }
 
+    /// <summary>Lets the replicas read the backup themselves if this silo keeps its rows on disk.</summary>
+    public StartRestore Prepare(KvClient client) => new(client, TimeProvider.System)
+    {
+        FillsBy = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null
+            ? nodes.Options.Controller.Placement
+            : null,
+    };
+
     private static IOException Refuse(string why, Exception? cause = null) => new(
         $"{OrleansRaftSiloOptions.Section}:{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo "
         + $"does not start: {why.TrimEnd('.')}.", cause);
 
     private async Task RunAsync(CancellationToken token)
     {
+        if (settings.Follow is not null)
+        {
+            // The store is closed instead, until this silo knows that it was promoted.
+            await nodes.Serving.WaitAsync(token);
+            (nodes.WhyHeldBack, _isConfirmed) = (null, true);
+            return;
+        }
         if (settings.RestoreFrom is not { } place)
         {
             await HoldDuringAsync(CheckAsync(token));
@@ -142,12 +157,7 @@ internal sealed partial class SiloRestore(
     /// <returns>Whether the store may serve.</returns>
     private async Task<bool> TryFollowAsync(KvClient client, string place, CancellationToken token)
     {
-        var restore = new StartRestore(client, TimeProvider.System)
-        {
-            FillsBy = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null
-                ? nodes.Options.Controller.Placement
-                : null,
-        };
+        StartRestore restore = Prepare(client);
         try
         {
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);

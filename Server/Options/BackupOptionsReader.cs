@@ -7,10 +7,11 @@ namespace Orleans.Raft.Server;
 internal static class BackupOptionsReader
 {
     public const string To = "Backup:To", Every = "Backup:Every", Keep = "Backup:Keep", KeyFile = "Backup:KeyFile";
-    public const string RestoreFrom = "RestoreFrom", RestoreAt = "RestoreAt";
+    public const string RestoreFrom = "RestoreFrom", RestoreAt = "RestoreAt", Follow = "Follow";
+    public const string Continuous = "Backup:Continuous", ShipEvery = "Backup:ShipEvery", KeepAll = "Backup:KeepAll";
 
     /// <summary>The keys directly in the section.</summary>
-    public static readonly IReadOnlyList<string> Keys = ["Backup", RestoreFrom, RestoreAt];
+    public static readonly IReadOnlyList<string> Keys = ["Backup", RestoreFrom, RestoreAt, Follow];
 
     public static void Read(IConfigurationSection section, OrleansRaftSiloOptions options)
     {
@@ -18,9 +19,13 @@ internal static class BackupOptionsReader
         (backup.To, backup.KeyFile, options.RestoreFrom) = (Text(To), Text(KeyFile), Text(RestoreFrom));
         backup.Keep = Text(Keep) ?? backup.Keep;
         backup.Every = Parse(Every, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.Every;
+        backup.Continuous = Parse<bool>(Continuous, text => bool.TryParse(text, out bool isOn) ? isOn : null, "true or false") ?? backup.Continuous;
+        backup.ShipEvery = Parse(ShipEvery, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.ShipEvery;
+        backup.KeepAll = Parse(KeepAll, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.KeepAll;
+        options.Follow = Text(Follow);
         options.RestoreAt = Parse(RestoreAt, BackupTimes.ParseMoment, BackupTimes.MomentRule);
         // If a key were misspelt and ignored, there would be no backups, or unencrypted ones.
-        string[] known = [To, Every, Keep, KeyFile];
+        string[] known = [To, Every, Keep, KeyFile, Continuous, ShipEvery, KeepAll];
         options.ReadProblems.AddRange(section.GetSection("Backup").AsEnumerable()
             .Where(setting => !string.IsNullOrEmpty(setting.Value)
                 && !known.Contains(setting.Key[(section.Path.Length + 1)..], StringComparer.OrdinalIgnoreCase))
@@ -41,13 +46,18 @@ internal static class BackupOptionsReader
     {
         OrleansRaftBackupOptions backup = options.Backup;
         // A URL is not quoted, because somebody may have put a secret into it.
-        foreach ((string key, string? place) in new[] { (To, backup.To), (RestoreFrom, options.RestoreFrom) })
+        foreach ((string key, string? place) in new[] { (To, backup.To), (RestoreFrom, options.RestoreFrom), (Follow, options.Follow) })
             if (place is not null && FindFailure(() => BackupPlace.Open(place).Dispose()) is { } why)
                 yield return $"{OrleansRaftSiloOptions.Section}:{key}: {why}.";
         if (backup.KeyFile is { } file && FindFailure(() => BackupKey.Read(file)) is { } problem)
             yield return $"{OrleansRaftSiloOptions.Section}:{KeyFile}: {problem.TrimEnd('.')}.";
-        if (!BackupTimes.IsInRange(backup.Every))
-            yield return OrleansRaftSiloOptions.Describe(Every, backup.Every, BackupTimes.SpanRule);
+        foreach ((string key, TimeSpan span) in new[] { (Every, backup.Every), (ShipEvery, backup.ShipEvery), (KeepAll, backup.KeepAll) })
+            if (!BackupTimes.IsInRange(span)) yield return OrleansRaftSiloOptions.Describe(key, span, BackupTimes.SpanRule);
+        if (backup is { Continuous: true, To: null }) yield return OrleansRaftSiloOptions.Describe(Continuous, "true", $"left out without {To}");
+        if (backup.Continuous && BackupTimes.ParseRetention(backup.Keep ?? "") is { Age: null })
+            yield return OrleansRaftSiloOptions.Describe(Keep, backup.Keep, $"a time with a unit, such as 7d, with {Continuous}");
+        if (options is { Follow: not null, RestoreFrom: not null })
+            yield return $"{OrleansRaftSiloOptions.Section}:{RestoreFrom} must be left out with {Follow}, which loads the backup itself.";
         if (BackupTimes.ParseRetention(backup.Keep ?? "") is null)
             yield return OrleansRaftSiloOptions.Describe(Keep, backup.Keep, BackupTimes.RetentionRule);
         if (options is { RestoreAt: { } time, RestoreFrom: null })

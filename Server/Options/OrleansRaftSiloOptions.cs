@@ -128,6 +128,10 @@ public sealed class OrleansRaftSiloOptions
     /// <summary>The restore takes the last backup up to this time. Default: the latest.</summary>
     public DateTimeOffset? RestoreAt { get; set; }
 
+    /// <summary>The destination of another cluster's continuous backup. A new cluster then follows it as a standby, and runs no
+    /// grain until it is promoted. It has no effect after that. Default: none.</summary>
+    public string? Follow { get; set; }
+
     /// <summary>The grain storages that take another provider's place without a move, and so begin empty, separated by
     /// commas. <c>reminder-table</c> stands for the reminders, and <c>transactional:NAME</c>, <c>events:NAME</c> and
     /// <c>journals:NAME</c> for such providers. Default: none, so such a provider refuses to serve.</summary>

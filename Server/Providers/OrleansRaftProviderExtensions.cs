@@ -48,7 +48,7 @@ public static class OrleansRaftProviderExtensions
     {
         ProviderServices.RequireStore(builder).AddSingleton<IReminderTable>(services =>
             new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
-                services.GetRequiredService<ProviderRuntime>()));
+                services.GetRequiredService<ProviderRuntime>(), services.GetService<ApplicationGate>()));
         builder.Services.AddSingleton(new OwnProvider(builder.Services[^1]));
         return builder.AddReminders();
     }

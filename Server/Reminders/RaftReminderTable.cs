@@ -4,8 +4,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each reminder in a row. The row holds its own ETag, because scans do not return versions.</summary>
-internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime)
-    : IReminderTable
+internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime,
+    ApplicationGate? gate = null) : IReminderTable
 {
     private IKeyValueStore Store => store.Value;
 
@@ -18,13 +18,15 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
 
     /// <summary>Reads the hashes after <paramref name="begin"/>, up to and including <paramref name="end"/>. The range
     /// may wrap around; equal bounds mean the whole ring.</summary>
-    public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
+    public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
     {
+        // Orleans makes this call in the background. After a failure it would wait minutes for the next one.
+        if (gate is not null) await gate.Opened.WaitAsync(cancellationToken);
         uint first = unchecked(begin + 1);
         KeyRange[] ranges = first <= end
             ? [keys.Between(first, end)]
             : [keys.Between(first, uint.MaxValue), keys.Between(0, end)];
-        return ScanAsync(ranges, cancellationToken);
+        return await ScanAsync(ranges, cancellationToken);
     }
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>

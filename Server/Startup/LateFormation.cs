@@ -18,7 +18,7 @@ internal sealed class LateFormation(IServiceProvider services) : Job("formation"
 
     /// <remarks>Every provider adds a check of the start. A silo with a provider needs the store at once.</remarks>
     public override bool IsNeeded =>
-        services.GetOptions<OrleansRaftSiloOptions>() is { NodeNames: not null, RestoreFrom: null }
+        services.GetOptions<OrleansRaftSiloOptions>() is { NodeNames: not null, RestoreFrom: null, Follow: null }
         && !services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(IStartCheck));
 
     /// <summary>Whether the start goes on without the store, because an active silo does not have it yet.</summary>

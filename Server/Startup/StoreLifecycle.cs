@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 
@@ -69,7 +70,7 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         {
             await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
             await restore.EnsureAsync(cancellationToken);
-            if (Guard.IsNeeded) await Guard.CheckStartAsync(cancellationToken);
+            await CheckAsync(token => Guard.IsNeeded ? Guard.CheckStartAsync(token) : Task.CompletedTask, cancellationToken);
             return;
         }
         // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
@@ -83,7 +84,14 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
         await nodes.Serving;
         await restore.EnsureAsync(cancellationToken);
         // Side by side, an outage of the store delays the start only once.
-        await Task.WhenAll(CheckProvidersAsync(cancellationToken), Guard.CheckStartAsync(cancellationToken));
+        await CheckAsync(token => Task.WhenAll(CheckProvidersAsync(token), Guard.CheckStartAsync(token)), cancellationToken);
+    }
+
+    /// <summary>A store that serves no application is checked when it opens.</summary>
+    private async Task CheckAsync(Func<CancellationToken, Task> check, CancellationToken cancellationToken)
+    {
+        await services.GetRequiredService<SiloRole>().DecideAsync(cancellationToken);
+        await services.GetRequiredService<ApplicationGate>().RunOrDeferAsync(check, cancellationToken);
     }
 
     private async Task CheckProvidersAsync(CancellationToken cancellationToken)

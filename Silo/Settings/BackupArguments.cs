@@ -13,6 +13,11 @@ internal static class BackupArguments
         (BackupOptionsReader.Every, "--backup-every", "The time between two backups, such as 5m (default 1h)."),
         (BackupOptionsReader.Keep, "--backup-keep", "How long backups stay, or how many (default 7d)."),
         (BackupOptionsReader.KeyFile, "--backup-key-file", "The file with the key that encrypts backups."),
+        (BackupOptionsReader.Continuous, "--backup-continuous", "true to ship the changes every second, instead of one backup at a time."),
+        (BackupOptionsReader.ShipEvery, "--backup-ship-every", "The time between two cuts of a continuous backup (default 1s)."),
+        (BackupOptionsReader.KeepAll, "--backup-keep-all", "How long every cut of a continuous backup stays (default 1d)."),
+        (BackupOptionsReader.Follow, "--follow", "The destination of another cluster's continuous backup, which a new cluster "
+            + "follows as a standby."),
         (BackupOptionsReader.RestoreFrom, "--restore-from", "A destination of backups, or one backup, from which a new "
             + "cluster is restored before it serves."),
         (BackupOptionsReader.RestoreAt, "--restore-at", "Restore the last backup up to this time, such as "

@@ -18,6 +18,10 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<NodeBody>("drain", "Moves all replicas off a node.", (body, cluster) => Drain(body, cluster, undo: false)),
         Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
+        OfSwitch("promote", "Makes a standby serve.",
+            (control, token) => control.PlanPromotionAsync(token), (control, token) => control.PromoteAsync(Guid.NewGuid(), token)),
+        OfSwitch("demote", "Makes the cluster stop serving for good, and ships its last writes for its standby.",
+            (control, token) => control.PlanDemotionAsync(token), (control, token) => control.DemoteAsync(token)),
         Of<StorageBody>("finish-move", "Ends a move from another provider.", (body, _) => FinishMove(body)),
         Of<LetterBody>("resend-letter", "Sends a dead letter to its subscriber again.", (body, _) => Resend(body)),
         Of<LetterBody>("discard-letter", "Deletes a dead letter.", (body, _) => Discard(body)),
@@ -78,10 +82,20 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             Of<NodeBody>(name, summary, (body, cluster) => plan(NodeOf(body.Node, cluster), cluster));
     }
 
+    private Route OfSwitch(string name, string summary, Func<StandbyControl, CancellationToken, Task<string>> plan,
+        Func<StandbyControl, CancellationToken, Task<string>> run) => OfAsked<EmptyBody>(name, summary, async (_, call) =>
+    {
+        var control = new StandbyControl(backend.Records, TimeProvider.System);
+        return new Plan(await plan(control, call.Token), async (_, token) => new Outcome("done", await run(control, token)));
+    });
+
     private Route Of<T>(string name, string summary, Func<T, ClusterPicture, Plan> makePlan) =>
+        OfAsked<T>(name, summary, async (body, call) => makePlan(body, await PictureAsync(call)));
+
+    private Route OfAsked<T>(string name, string summary, Func<T, Call, Task<Plan>> makePlan) =>
         new("POST", $"/v1/actions/{name}", Right.Admin, summary, async call =>
         {
-            Plan plan = makePlan(await call.ReadJsonAsync<T>(), await PictureAsync(call));
+            Plan plan = await makePlan(await call.ReadJsonAsync<T>(), call);
             Outcome outcome = new("planned", plan.Text);
             if (!call.Flag("dryRun")) outcome = await plan.RunAsync(call.Flag("repeat"), call.Token);
             if (outcome.Status == "done") watch.Forget();

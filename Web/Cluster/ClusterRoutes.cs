@@ -51,9 +51,12 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         return new ClusterRow(Verdict.Of(cluster, backend.Backups?.Problem, now), now, cluster.Status.Groups.Count,
             [.. cluster.Status.Nodes.Select(node => Describe(node, cluster))], backend.Faults is not null,
             new BackupRow(backend.Backups?.IsScheduled ?? backups is not null, backups?.Good?.Moment,
-                backups?.Good?.Bytes, backups?.Place, backups?.Failure?.Message),
+                backups?.Good?.Bytes, backups?.Place, backups?.Failure?.Message,
+                backups?.Log is { } log ? new(log.First, log.EveryCutFrom, backups.SecondsAtRisk(now), log.Bytes, log.Warning) : null),
             cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes),
-            SiloEvent.Of(cluster.Status.Nodes));
+            SiloEvent.Of(cluster.Status.Nodes),
+            cluster.Standby is { } standby ? new(standby.State, standby.Place, standby.Moment, standby.SecondsBehind(now), standby.Problem) : null,
+            cluster.Retirement?.State);
     }
 
     private async Task<Paged<JobRow>> JobsAsync(Call call) => new([.. (await watch.GetAsync(call.Token)).Status.Jobs
@@ -88,13 +91,23 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
 
     /// <param name="HasFaults">Whether nodes can be killed, isolated and started.</param>
     private sealed record ClusterRow(Verdict Verdict, DateTimeOffset Time, int Groups, NodeRow[] Nodes, bool HasFaults,
-        BackupRow Backup, long? Keys = null, long? Bytes = null, SiloEvent[]? Events = null);
+        BackupRow Backup, long? Keys = null, long? Bytes = null, SiloEvent[]? Events = null, StandbyRow? Standby = null,
+        string? Retired = null);
 
     private sealed record JobRow(string Name, string Silo, bool Failing, DateTimeOffset? LastSuccess = null,
         string? LastError = null, DateTimeOffset? LastErrorAt = null);
 
     private sealed record BackupRow(
-        bool Scheduled, DateTimeOffset? Time = null, long? Bytes = null, string? Place = null, string? Failure = null);
+        bool Scheduled, DateTimeOffset? Time = null, long? Bytes = null, string? Place = null, string? Failure = null,
+        ContinuousRow? Continuous = null);
+
+    /// <param name="First">The earliest moment that can be restored.</param>
+    private sealed record ContinuousRow(DateTimeOffset? First = null, DateTimeOffset? EveryCutFrom = null, long? AtRiskSeconds = null,
+        long? Bytes = null, string? Warning = null);
+
+    /// <param name="State"><c>loading</c>, <c>following</c> or <c>complete</c>.</param>
+    private sealed record StandbyRow(
+        string State, string? Follows = null, DateTimeOffset? Moment = null, long? BehindSeconds = null, string? Problem = null);
 
     /// <param name="WhyNoDrain">Missing if the other nodes can take its replicas.</param>
     private sealed record NodeRow(string Name, string State, int Replicas, int Leaders, long LogBytes, long MemoryBytes,

@@ -11,6 +11,11 @@ namespace Orleans.Raft.Web;
 internal sealed record ClusterPicture(ClusterStatus Status, IReadOnlyList<GroupOverview>? Groups,
     IReadOnlyList<NodeOverview>? Nodes, ScheduleRecord? Backups)
 {
+    /// <summary>Null unless the cluster is a standby.</summary>
+    public StandbyRecord? Standby { get; init; }
+
+    public RetirementRecord? Retirement { get; init; }
+
     /// <summary>Predicts the controller's refusal of a drain; null if the other nodes can take the replicas.</summary>
     public string? WhyNoDrain(NodeName node)
     {
@@ -38,7 +43,7 @@ internal sealed class ClusterWatch(Backend backend)
     private readonly Lock _lock = new();
     private Task<ClusterPicture>? _picture;
     private long _askedAt;
-    private ScheduleRecord? _backups;
+    private ClusterPicture? _last;
 
     public Task<ClusterPicture> GetAsync(CancellationToken token)
     {
@@ -78,11 +83,18 @@ internal sealed class ClusterWatch(Backend backend)
     {
         Task<AdministrationAnswer?> groups = AskControllerAsync(new ListGroupsRequest());
         Task<AdministrationAnswer?> nodes = AskControllerAsync(new ListNodesRequest());
-        Task<ScheduleRecord?> backups = TryAsync(async token =>
-            (await BackupRecords.Schedule.ReadAsync(backend.Store, Consistency.Stale, token)).Record, _backups);
-        return new ClusterPicture(await backend.Administration.GetStatusAsync(), (await groups)?.Groups,
-            (await nodes)?.Nodes, _backups = await backups);
+        Task<ScheduleRecord?> backups = ReadAsync(BackupRecords.Schedule, _last?.Backups);
+        Task<StandbyRecord?> standby = ReadAsync(BackupRecords.Standby, _last?.Standby);
+        Task<RetirementRecord?> retirement = ReadAsync(BackupRecords.Retirement, _last?.Retirement);
+        return _last = new ClusterPicture(await backend.Administration.GetStatusAsync(), (await groups)?.Groups, (await nodes)?.Nodes, await backups)
+        {
+            Standby = await standby is { IsPromoted: false } following ? following : null,
+            Retirement = await retirement,
+        };
     }
+
+    private Task<T?> ReadAsync<T>(RecordRow<T> row, T? known) where T : class =>
+        TryAsync(async token => (await row.ReadAsync(backend.Records, Consistency.Stale, token)).Record, known);
 
     private Task<AdministrationAnswer?> AskControllerAsync(AdministrationRequest request) =>
         TryAsync<AdministrationAnswer>(async token => await backend.Administration.AdministerAsync(request, token));

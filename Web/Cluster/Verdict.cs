@@ -1,3 +1,4 @@
+using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -25,11 +26,19 @@ internal sealed record Verdict(string Level, string Text)
         }
         if (status.Nodes.FirstOrDefault(node => node is { IsUp: true, Problem: not null }) is { } troubled)
             return new("failure", $"{troubled.Node} needs your help: {troubled.Problem!.TrimEnd('.')}.");
+        if (cluster.Retirement is { } retired) return new("failure", $"{char.ToUpperInvariant(retired.Reason[0])}{retired.Reason[1..]}.");
+        if (cluster.Standby is { } standby && WarningOfReplicas(cluster, down) is null) return OfStandby(standby, backupProblem, now);
         return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
             ? new("warning", warning)
             : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "
                 + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader.");
     }
+
+    private static Verdict OfStandby(StandbyRecord standby, string? problem, DateTimeOffset now) =>
+        standby.Problem is not null ? new("warning", $"This standby does not advance: {standby.Problem.TrimEnd('.')}.")
+        : standby.SecondsBehind(now) is not { } behind ? new("warning", "This standby is loading its first backup.")
+        : new(problem is null ? "good" : "warning",
+            $"This cluster is a standby, {behind} s behind its destination. It runs no grains until you promote it.");
 
     private static string? WarningOfReplicas(ClusterPicture cluster, NodeName[] down)
     {

@@ -115,6 +115,13 @@ export function offerAction(name, title, bodyOf, ...fields) {
   });
 }
 
+/** Offers a step of the switch to a standby. Its outcome says whether writes were lost.
+ * @param {"promote" | "demote"} name @param {string} title */
+export function offerSwitch(name, title) {
+  const ask = async (/** @type {boolean} */ dryRun) => (await post(`actions/${name}`, { dryRun }, {})).text;
+  offer({ title, verb: title.split(" ")[0], plan: () => ask(true), run: () => ask(false) });
+}
+
 /** @param {Cluster} cluster */
 export function offerBackup(cluster) {
   if (cluster.backup.scheduled) {

@@ -1,6 +1,6 @@
 // The first view: whether all is well, the load, and the silos.
 
-import { offerAction, offerBackup } from "./actions.js";
+import { offerAction, offerBackup, offerSwitch } from "./actions.js";
 import { readActivity } from "./activity.js";
 import { Problem, lately } from "./api.js";
 import { chart, joinElections, latest, withSilos } from "./charts.js";
@@ -36,7 +36,7 @@ export async function overview(cluster) {
     ),
     columns(
       card("Latest events", latest(joinElections(withSilos(cluster, isKnown ? activity.events : [])), 6)),
-      backups(cluster),
+      cluster.standby ? standby(cluster.standby) : backups(cluster),
     ),
     slowest(),
   ];
@@ -160,17 +160,49 @@ function secondsOf(span) {
 
 /** @param {Cluster} cluster */
 function backups(cluster) {
-  const { scheduled, time, bytes, place, failure } = cluster.backup;
+  const { scheduled, time, bytes, place, failure, continuous } = cluster.backup;
   return card(
     "Backups",
     failure && notice("failure", `The last attempt has failed: ${failure}`),
-    time
+    continuous?.warning && notice("warning", continuous.warning),
+    !time && quiet(scheduled ? "There is no good backup yet." : "No backups are scheduled."),
+    time &&
+      facts(
+        continuous
+          ? [
+              ["Writes at risk", `${continuous.atRiskSeconds} s`],
+              ["Can be restored", `${date(continuous.first ?? time)} to ${date(time)}`],
+              ["Every cut since", date(continuous.everyCutFrom ?? time)],
+              ["Size", size(continuous.bytes)],
+              ["Destination", place],
+            ]
+          : [
+              ["Last good one", date(time)],
+              ["Size", size(bytes)],
+              ["Destination", place],
+            ],
+      ),
+    !cluster.retired &&
+      row(
+        button("Back up", () => offerBackup(cluster)),
+        continuous && button("Demote", () => offerSwitch("demote", "Demote this cluster")),
+      ),
+  );
+}
+
+/** @param {NonNullable<Cluster["standby"]>} standby */
+function standby({ state, follows, moment, behindSeconds, problem }) {
+  return card(
+    "Standby",
+    problem && notice("failure", `It does not advance: ${problem}`),
+    state === "complete" && notice("good", "The first cluster is demoted, and all its writes are here."),
+    moment
       ? facts([
-          ["Last good one", date(time)],
-          ["Size", size(bytes)],
-          ["Destination", place],
+          ["Holds the store as of", date(moment)],
+          ["Behind its destination", behindSeconds === undefined ? "catching up" : `${behindSeconds} s`],
+          ["Follows", follows],
         ])
-      : quiet(scheduled ? "There is no good backup yet." : "No backups are scheduled."),
-    row(button("Back up", () => offerBackup(cluster))),
+      : quiet("It is loading its first backup."),
+    moment && row(button("Promote", () => offerSwitch("promote", "Promote this standby"))),
   );
 }

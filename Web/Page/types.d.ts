@@ -9,7 +9,16 @@ interface Cluster {
   nodes: ClusterNode[];
   hasFaults: boolean;
   events?: GroupEvent[];
-  backup: { scheduled: boolean; time?: string; bytes?: number; place?: string; failure?: string };
+  backup: {
+    scheduled: boolean;
+    time?: string;
+    bytes?: number;
+    place?: string;
+    failure?: string;
+    continuous?: { first?: string; everyCutFrom?: string; atRiskSeconds?: number; bytes?: number; warning?: string };
+  };
+  standby?: { state: string; follows?: string; moment?: string; behindSeconds?: number; problem?: string };
+  retired?: string;
 }
 
 interface ClusterNode {

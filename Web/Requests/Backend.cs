@@ -13,6 +13,9 @@ internal sealed class Backend(IServiceProvider services)
 {
     public IKeyValueStore Store => field ??= services.GetRequiredService<IKeyValueStore>();
 
+    /// <summary>For the records of backups. In a closed store, they must not share a batch with calls that are refused.</summary>
+    public IKeyValueStore Records => Backups?.Store ?? Store;
+
     public KvClient Client => Store as KvClient ?? services.GetService<KvClient>()
         ?? throw new Refusal(409, "Refused", "This needs the store's own client, which the application has replaced.");
 

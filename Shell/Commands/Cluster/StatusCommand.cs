@@ -24,7 +24,7 @@ internal sealed class StatusCommand : ShellCommand
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
         slows_writes=. A silo adds direct_links=, the nodes that it reaches without Orleans' messages.
         work node-1 what=repair|restore|backup percent= seconds_left=      for each long work under way
-        With scheduled backups, the first line of `backups` follows.
+        With scheduled backups, or in a standby, the lines of `backups` follow, except those of chains.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
         only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
         line for each background job, and with that of `upgrade status`:
@@ -48,8 +48,8 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-        ScheduleRecord? backups = await FindExtraAsync(context, status,
-            async token => (await BackupRecords.Schedule.ReadAsync(context.Store, token)).Record, cancellationToken);
+        BackupRoles backups = await FindExtraAsync<BackupRoles>(context, status,
+            async token => await BackupRoles.ReadAsync(context.Store, token), cancellationToken) ?? new(null, null, null);
         bool knowsUpgrades = status.Nodes.Any(
             node => Version.TryParse(node.Health?.Version, out Version? version) && version >= new Version(0, 4));
         string? upgrade = arguments.Has("health") || !knowsUpgrades ? null : await FindExtraAsync<string>(context, status,
@@ -60,13 +60,13 @@ internal sealed class StatusCommand : ShellCommand
             if (!arguments.Has("health")) StatusJson.AddItems(json, status);
             if (!arguments.Has("health")) JobLines.AddTo(json, status);
             StatusJson.AddHealth(json, status);
-            BackupsCommand.Describe(json, backups, now);
+            backups.AddTo(json, now);
             if (upgrade is not null) json.Text("upgrade", upgrade);
             return;
         }
         List<string> health = [.. status.Nodes.Where(node => node.Health is not null).Select(DescribeHealth)];
         health.AddRange(status.Nodes.SelectMany(node => node.Health?.Work ?? [], DescribeWork));
-        if (backups is not null) health.Add(BackupsCommand.Describe(backups, now));
+        health.AddRange(backups.Describe(now));
         if (arguments.Has("health"))
         {
             foreach (string line in health) context.Output.Line(line);

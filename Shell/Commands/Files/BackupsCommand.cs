@@ -14,8 +14,12 @@ internal sealed class BackupsCommand : ShellCommand
         backup store= place= last= age_seconds= kind= rows= bytes= writer=      and failures= problem= after a failure
         That line ends with not_removed= if the place refuses to remove outdated backups.
         chain first= last= files= bytes=      a full backup and the backups of changes that build on it
-        With PLACE, a folder or s3://BUCKET/PREFIX, the kv tool needs no cluster, and prints a line for each file:
+        continuous first= every_cut_from= last= at_risk_seconds= files= bytes=      and warning= after a hole
+        standby follows= state=loading|following|complete moment= behind_seconds=      and problem= if it has one
+        retired state=demoted|replaced      if the cluster serves no more
+        With PLACE, a folder or a bucket's URL, the kv tool needs no cluster, and prints a line for each file:
         file taken= kind=full|changes bytes= restorable=yes|no path=
+        log first= last= files= bytes= restorable=yes|no path=      for all files of a continuous backup
         """;
 
     public override (int Min, int Max) ArgumentCount => (0, 1);
@@ -28,19 +32,20 @@ internal sealed class BackupsCommand : ShellCommand
             await ListAsync(arguments[0], context.Output, cancellationToken);
             return;
         }
-        ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(context.Store, cancellationToken)).Record;
+        BackupRoles roles = await BackupRoles.ReadAsync(context.Store, cancellationToken);
+        ScheduleRecord? record = roles.Schedule;
         if (context.Output.Json is { } json)
         {
-            Describe(json, record, context.Options.TimeProvider.GetUtcNow());
+            roles.AddTo(json, context.Options.TimeProvider.GetUtcNow());
             json.List("chains", record?.Chains ?? [], chain => json.Time("first", chain.First).Time("last", chain.Last)
                 .Number("files", chain.Files).Number("bytes", chain.Bytes));
             return;
         }
-        if (record is not null) context.Output.Line(Describe(record, context.Options.TimeProvider.GetUtcNow()));
+        foreach (string line in roles.Describe(context.Options.TimeProvider.GetUtcNow())) context.Output.Line(line);
         foreach (ChainSummary chain in record?.Chains ?? [])
             context.Output.Line(
                 $"chain first={Time(chain.First)} last={Time(chain.Last)} files={chain.Files} bytes={chain.Bytes}");
-        context.Output.Line($"({record?.Chains?.Sum(chain => chain.Files) ?? 0} backups)");
+        context.Output.Line($"({record?.Chains?.Sum(chain => chain.Files) ?? record?.Log?.Files ?? 0} backups)");
     }
 
     public static string Describe(ScheduleRecord record, DateTimeOffset now) =>
@@ -76,9 +81,12 @@ internal sealed class BackupsCommand : ShellCommand
     {
         using IBackupPlace place = BackupPlace.Open(TransferFile.PathOf(word));
         BackupCatalog catalog;
+        List<LogSpan> logs = [];
         try
         {
-            catalog = new BackupCatalog(await place.ListAsync("", isDeep: true, cancellationToken));
+            IReadOnlyList<PlacedFile> files = await place.ListAsync("", isDeep: true, cancellationToken);
+            catalog = new BackupCatalog(files);
+            foreach (SegmentLog log in SegmentLog.AllIn(place, files, key: null)) logs.Add(await LogSpan.OfAsync(log, cancellationToken));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -89,6 +97,11 @@ internal sealed class BackupsCommand : ShellCommand
             json.List("files", catalog.All, backup => json.Time("taken", backup.Moment)
                 .Text("kind", Kind(backup.Since is null)).Number("bytes", backup.File.Length)
                 .Flag("restorable", catalog.IsWhole(backup)).Text("path", place.Describe(backup.File.Name)));
+            if (logs is not [])
+            {
+                json.List("logs", logs, log => json.Time("first", log.First).Time("last", log.Last).Number("files", log.Files.Length)
+                    .Number("bytes", log.Bytes).Flag("restorable", log.IsWhole).Text("path", log.Path));
+            }
             return;
         }
         foreach (StoredBackup backup in catalog.All)
@@ -98,10 +111,28 @@ internal sealed class BackupsCommand : ShellCommand
                 + $"restorable={(catalog.IsWhole(backup) ? "yes" : "no")} "
                 + $"path={Fields.Of(place.Describe(backup.File.Name))}");
         }
-        output.Line($"({catalog.All.Count} backups)");
+        foreach (LogSpan log in logs)
+        {
+            output.Line($"log first={Time(log.First)} last={Time(log.Last)} files={log.Files.Length} bytes={log.Bytes} "
+                + $"restorable={(log.IsWhole ? "yes" : "no")} path={Fields.Of(log.Path)}");
+        }
+        output.Line($"({catalog.All.Count + logs.Sum(log => log.Files.Length)} backups)");
     }
 
-    private static string Time(DateTimeOffset moment) => $"{moment.UtcDateTime:s}Z";
+    public static string Time(DateTimeOffset? moment) => moment is null ? "" : $"{moment.Value.UtcDateTime:s}Z";
 
     private static string Kind(bool isFull) => isFull ? "full" : "changes";
+
+    /// <param name="IsWhole">Whether the last moment can be restored.</param>
+    private sealed record LogSpan(string Path, DateTimeOffset? First, DateTimeOffset? Last, LogFile[] Files, bool IsWhole)
+    {
+        public long Bytes => Files.Sum(file => file.File.Length);
+
+        public static async Task<LogSpan> OfAsync(SegmentLog log, CancellationToken token)
+        {
+            var timeline = new LogTimeline(log, token);
+            return new(log.Place.Describe(log.Folder), timeline.First is { } first ? await timeline.DateOfAsync(first) : null,
+                timeline.Last is { } last ? await timeline.DateOfAsync(last) : null, log.Index.All(), log.Index.IsWhole);
+        }
+    }
 }

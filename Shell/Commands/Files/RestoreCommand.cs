@@ -16,7 +16,7 @@ internal sealed class RestoreCommand : ShellCommand
         Rows keep their versions, column families and the time that they had left. - is standard input.
         A backup taken with --since needs the earlier ones: name them too, or keep them in the same folder.
         If a restore is interrupted, run it again.
-        PLACE is a folder or s3://BUCKET/PREFIX with scheduled backups: the latest counts, or the last one up to --at.
+        PLACE is a folder or a bucket's URL with scheduled backups: the latest counts, or the last one up to --at.
         --prefix brings only those keys back, into a running cluster and with new versions. It prints what it would
         overwrite, and writes only with --yes. Keys that the backup lacks stay.
         """;

@@ -18,7 +18,8 @@ internal sealed class NamedBackup : IDisposable
         bool isPlace = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place));
         _latest = ReadTime(arguments, isPlace);
         _files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), token);
-        _source = isPlace ? new BackupSource(paths[0], _files.Key) : null;
+        // A file of a continuous backup finds its chain as a place does.
+        _source = isPlace || (paths is [var file] && file.EndsWith(LogFile.Extension, StringComparison.Ordinal)) ? new BackupSource(paths[0], _files.Key) : null;
     }
 
     /// <summary>Runs a step that only reads the backup.</summary>

@@ -1,0 +1,115 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Opens or closes this silo for the application. It is closed in a standby until the promotion, and for good in a cluster
+/// that a standby replaces.
+/// </summary>
+internal sealed partial class SiloRole(BackupSettings settings, BackupHealth health, ApplicationGate gate, SiloNodes nodes,
+    SiloStore store, SiloLogEvents events, ILogger<SiloRole> logger) : IAsyncDisposable
+{
+    public const string IsStandby = "this cluster is a standby, and serves nothing until it is promoted";
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A cluster that is cut off from its destination keeps serving, so its start does not wait for that either.</summary>
+    private static readonly TimeSpan LongestLook = TimeSpan.FromSeconds(30);
+
+    private KvClient? _client;
+    private IBackupPlace? _place;
+    private ContinuousBackup? _backup;
+
+    /// <summary>Reaches the store although it is closed.</summary>
+    public KvClient Client => (KvClient)(health.Store = LazyInitializer.EnsureInitialized(ref _client, store.CreateRestoreClient));
+
+    /// <summary>The backups must be continuous.</summary>
+    public ContinuousBackup Backup => _backup ??= new(
+        Client, _place = BackupPlace.Open(settings.To!), settings.ReadKey, settings.Continuous!, nodes.SiloName, events);
+
+    /// <summary>Finds out, before the application starts, whether it may.</summary>
+    /// <exception cref="IOException">The store cannot be a standby.</exception>
+    public async Task DecideAsync(CancellationToken token)
+    {
+        StandbyRecord? standby = settings.Follow is null ? null : await EnlistAsync(token);
+        if (standby is { IsPromoted: false })
+        {
+            LogClosed(logger, IsStandby);
+            return;
+        }
+        if (settings.Continuous is not null) await LookForRetirementAsync(token);
+        if (standby is not null) await OpenAsync(token);
+    }
+
+    /// <summary>Makes a new store a standby, and returns its record.</summary>
+    /// <exception cref="IOException">The store cannot be a standby.</exception>
+    public async Task<StandbyRecord> EnlistAsync(CancellationToken token)
+    {
+        for (; ; await Task.Delay(RetryPause, token))
+        {
+            try
+            {
+                // A promotion is final, so knowing of it needs no majority.
+                StandbyRecord? known = (await BackupRecords.Standby.ReadAsync(Client, Consistency.Stale, token)).Record;
+                return health.Note(known is { IsPromoted: true } ? known : await StandbyControl.EnlistAsync(Client, token));
+            }
+            catch (BackupException refusal)
+            {
+                throw new IOException($"{OrleansRaftSiloOptions.Section}:{BackupOptionsReader.Follow}: {refusal.Message}.", refusal);
+            }
+            catch (KeyValueException outage) when (outage is UnavailableException or OutcomeUnknownException)
+            {
+                nodes.Options.WhyClosed = $"this cluster may be a standby, but its store does not answer ({outage.Message.TrimEnd('.')})";
+            }
+        }
+    }
+
+    /// <summary>Lets the application start, unless the store is retired already.</summary>
+    public async Task OpenAsync(CancellationToken token)
+    {
+        if (health.Retirement is not null) return;
+        nodes.Options.WhyClosed = null;
+        await gate.OpenAsync(token);
+    }
+
+    public void NoteRetirement(RetirementRecord? retirement)
+    {
+        if (retirement is null || retirement == health.Retirement) return;
+        (health.Retirement, nodes.Options.WhyClosed) = (retirement, retirement.Reason);
+        gate.Close();
+        LogClosed(logger, retirement.Reason);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_backup is not null) await _backup.DisposeAsync();
+        if (_client is not null) await _client.DisposeAsync();
+        _place?.Dispose();
+    }
+
+    private async Task LookForRetirementAsync(CancellationToken token)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(LongestLook);
+        try
+        {
+            await Backup.LookForRetirementAsync(limit.Token);
+        }
+        catch (Exception failure) when (!token.IsCancellationRequested && failure
+            is IOException or UnauthorizedAccessException or KeyValueException or BackupException or OperationCanceledException)
+        {
+            LogNotChecked(logger, failure.Message);
+        }
+        NoteRetirement(Backup.Retirement);
+    }
+
+    [LoggerMessage(640, LogLevel.Warning, "This silo runs no grains: {Reason}.")]
+    private static partial void LogClosed(ILogger logger, string reason);
+
+    [LoggerMessage(641, LogLevel.Warning, "This silo starts without knowing whether a standby was promoted: {Reason}")]
+    private static partial void LogNotChecked(ILogger logger, string reason);
+}
