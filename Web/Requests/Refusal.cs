@@ -44,6 +44,7 @@ internal sealed record Problem(int Status, string Code, string Detail, string Ou
             new(bad.StatusCode, bad.StatusCode == 413 ? "BodyTooLarge" : "BadArgument", bad.Message, NotWritten),
         OutcomeUnknownException unknown => new(504, unknown.Code, unknown.Message, Unknown),
         KeyValueException store => new(StatusOf(store), store.Code, store.Message, NotWritten),
+        BackupException { Code: "Refused" } refused => new(409, refused.Code, refused.Message, NotWritten),
         BackupException backup => new(500, backup.Code, backup.Message, NotWritten),
         InvalidDataException => new(500, "Unreadable", failure.Message, NotWritten),
         _ => null,
