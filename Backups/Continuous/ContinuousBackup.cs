@@ -17,7 +17,7 @@ internal sealed class ContinuousBackup(
 
     private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(500);
 
-    private Term? _term;
+    private ShippingTurn? _turn;
     private (DateTimeOffset? Attempted, long Since)? _seen;
     private bool _hasFailed;
     private long _renewedAt;
@@ -45,13 +45,16 @@ internal sealed class ContinuousBackup(
     {
         // A stale read wakes no idle group.
         await ReadAsync(Consistency.Stale, token);
-        if (_term is null && !await TryTakeOverAsync(token)) return;
+        if (_turn is null && !await TryTakeOverAsync(token)) return;
         // The calls come a little sooner or later than each second.
-        if (Retirement is null && !_hasFailed && _term!.BeganAt is { } last && Time.GetElapsedTime(last) < settings.Every - Jitter) return;
+        bool isEarly = Retirement is null && !_hasFailed && _turn!.BeganAt is { } last && Time.GetElapsedTime(last) < settings.Every - Jitter;
         Func<ScheduleRecord, ScheduleRecord> outcome;
         try
         {
-            outcome = await ShipAsync(_term!, token);
+            // A promotion must be noticed soon, however rare the cuts are.
+            if (isEarly) await _turn!.Shipper.CatchUpAsync(token);
+            if (isEarly && !_turn!.Shipper.IsReplaced) return;
+            outcome = await ShipAsync(_turn!, token);
             _hasFailed = false;
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
@@ -66,8 +69,8 @@ internal sealed class ContinuousBackup(
     /// <summary>Ends this silo's shipping.</summary>
     public async ValueTask DisposeAsync()
     {
-        Term? ended = _term;
-        (_term, _seen) = (null, null);
+        ShippingTurn? ended = _turn;
+        (_turn, _seen) = (null, null);
         if (ended is not null) await ended.Keeper.DisposeAsync();
     }
 
@@ -75,7 +78,7 @@ internal sealed class ContinuousBackup(
     {
         if (Retirement is not { IsReplaced: true })
             Retirement = (await BackupRecords.Retirement.ReadAsync(client, consistency, token)).Record ?? Retirement;
-        if (_term is null) Record = (await BackupRecords.Schedule.ReadAsync(client, consistency, token)).Record;
+        if (_turn is null) Record = (await BackupRecords.Schedule.ReadAsync(client, consistency, token)).Record;
     }
 
     private Task RetireAsync(CancellationToken token) =>
@@ -97,51 +100,53 @@ internal sealed class ContinuousBackup(
         record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = record.Log ?? new(), Chains = null };
         if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
         var log = new SegmentLog(place, folder, readKey);
-        (Record, _term) = (record, new Term(
+        (Record, _turn) = (record, new ShippingTurn(
             log, new SegmentShipper(client, log, record.Store, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
         events.Inform($"This silo ships the store's changes to {log}");
         return true;
     }
 
     /// <returns>What the outcome changes in the record.</returns>
-    private async Task<Func<ScheduleRecord, ScheduleRecord>> ShipAsync(Term term, CancellationToken token)
+    private async Task<Func<ScheduleRecord, ScheduleRecord>> ShipAsync(ShippingTurn turn, CancellationToken token)
     {
         long began = _renewedAt = Time.GetTimestamp();
-        term.BeganAt = began;
+        turn.BeganAt = began;
         // Once a backup is there, a missing place is a volume that is not mounted.
-        if (!term.IsPrepared && Record!.Good is null) await PrepareAsync(term, mayCreate: true, token);
-        if (!term.Shipper.IsReplaced) await term.Shipper.CatchUpAsync(token);
-        if (term.Shipper.IsReplaced && !term.HasRetired) await RetireAsync(token);
-        term.HasRetired = term.Shipper.IsReplaced;
-        if (Retirement is not null) await term.Shipper.SealAsync(token);
-        if (term.Shipper.IsReplaced) return record => Renewed(record) with { Failure = null };
+        if (!turn.IsPrepared && Record!.Good is null) await PrepareAsync(turn, mayCreate: true, token);
+        if (!turn.Shipper.IsReplaced) await turn.Shipper.CatchUpAsync(token);
+        if (turn.Shipper.IsReplaced && !turn.HasRetired) await RetireAsync(token);
+        turn.HasRetired = turn.Shipper.IsReplaced;
+        if (Retirement is not null) await turn.Shipper.SealAsync(token);
+        if (turn.Shipper.IsReplaced) return record => Renewed(record) with { Failure = null };
 
         Guid? wish = (await BackupRecords.Wish.ReadAsync(client, Consistency.Stale, token)).Record?.Id;
-        bool takesFull = term.Keeper.MayTakeFull && (!term.Log.Index.IsWhole || (wish ?? Record!.Served) != Record!.Served);
-        if (await term.Shipper.ShipAsync(takesFull, () => RenewIfDueAsync(token), token) is not { } shipped) return record => record;
+        bool takesFull = turn.Keeper.MayTakeFull && (!turn.Log.Index.IsWhole || (wish ?? Record!.Served) != Record!.Served);
+        if (await turn.Shipper.ShipAsync(takesFull, () => RenewIfDueAsync(token), token) is not { } shipped) return record => record;
         TimeSpan took = Time.GetElapsedTime(began);
-        if (shipped.IsForFull && term.Keeper.MayTakeFull) term.Keeper.TakeFull(shipped);
+        if (shipped.IsForFull && turn.Keeper.MayTakeFull) turn.Keeper.TakeFull(shipped);
         else await shipped.Cut.DisposeAsync();
         // Preparing would abort the upload of a silo that is only slow, so it waits until this silo has shown that it is faster.
-        if (!term.IsPrepared && !shipped.IsForFull && term.Keeper.MayTakeFull) await PrepareAsync(term, mayCreate: false, token);
-        term.Keeper.Continue();
+        if (!turn.IsPrepared && !shipped.IsForFull && turn.Keeper.MayTakeFull) await PrepareAsync(turn, mayCreate: false, token);
+        // A planned switch relies on the word that the log is complete.
+        if (turn.Shipper.IsComplete && !Record!.Log!.IsComplete) await turn.Keeper.CheckNowAsync(token);
+        turn.Keeper.Continue();
 
-        LogStatus status = term.Keeper.Status;
+        LogStatus status = turn.Keeper.Status;
         return record => Renewed(record) with
         {
-            Log = status with { IsComplete = term.Shipper.IsComplete && !status.AwaitsFull },
+            Log = status with { IsComplete = turn.Shipper.IsComplete && !status.AwaitsFull },
             Served = shipped.IsForFull ? wish ?? record.Served : record.Served,
             Good = status.AwaitsFull ? record.Good : new GoodBackup(shipped.Head.Id, shipped.Cut.Moment, false, shipped.Rows, shipped.Bytes, took),
-            Failure = status.AwaitsFull && term.Keeper.FullFailure is { } failure
+            Failure = status.AwaitsFull && turn.Keeper.FullFailure is { } failure
                 ? BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1)
                 : null,
         };
     }
 
-    private async Task PrepareAsync(Term term, bool mayCreate, CancellationToken token)
+    private async Task PrepareAsync(ShippingTurn turn, bool mayCreate, CancellationToken token)
     {
-        await place.PrepareAsync(term.Log.Folder, mayCreate, token);
-        term.IsPrepared = true;
+        await place.PrepareAsync(turn.Log.Folder, mayCreate, token);
+        turn.IsPrepared = true;
     }
 
     private ScheduleRecord Renewed(ScheduleRecord record) => record with { Attempted = Time.GetUtcNow() };
@@ -169,7 +174,7 @@ internal sealed class ContinuousBackup(
     }
 
     /// <summary>The time in which this silo ships.</summary>
-    private sealed record Term(SegmentLog Log, SegmentShipper Shipper, LogKeeper Keeper)
+    private sealed record ShippingTurn(SegmentLog Log, SegmentShipper Shipper, LogKeeper Keeper)
     {
         /// <summary>When the last cut began.</summary>
         public long? BeganAt { get; set; }

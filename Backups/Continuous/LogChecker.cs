@@ -16,11 +16,12 @@ internal sealed class LogChecker(SegmentLog log, LogSettings settings, TimeProvi
     /// <summary>The last cut that was read back; null if there is none.</summary>
     public LogStamp? Checked => _lastChecked?.Log;
 
+    /// <param name="lists">Whether the log is listed even if that is not due.</param>
     /// <returns>What was found to be missing or damaged since the last call; null if nothing.</returns>
-    public async Task<string?> CheckAsync(CancellationToken token)
+    public async Task<string?> CheckAsync(bool lists, CancellationToken token)
     {
         string? finding = null;
-        if (time.GetElapsedTime(_listedAt) >= log.ListingPause && !settings.Faults.Has(FaultPoint.HoleNotNoticed))
+        if ((lists || time.GetElapsedTime(_listedAt) >= log.ListingPause) && !settings.Faults.Has(FaultPoint.HoleNotNoticed))
         {
             _listedAt = time.GetTimestamp();
             await log.ListAsync(token);

@@ -58,8 +58,15 @@ internal sealed class LogKeeper : IAsyncDisposable
                 if (_mergingChanges.IsCompleted) _mergingChanges = TryAsync(token => _merger.MergeChangesAsync(upTo, token));
                 if (_mergingFull.IsCompleted) _mergingFull = TryAsync(token => _merger.MergeFullAsync(upTo, token));
             }
-            _checking = TryAsync(CheckAsync);
+            _checking = TryAsync(token => CheckAsync(lists: false, token));
         }
+    }
+
+    /// <summary>Lists the log, and reads back what has not been read back yet.</summary>
+    public async Task CheckNowAsync(CancellationToken token)
+    {
+        await _checking;
+        await CheckAsync(lists: true, token);
     }
 
     /// <summary>Begins to write all rows of a cut, which it then disposes.</summary>
@@ -72,9 +79,9 @@ internal sealed class LogKeeper : IAsyncDisposable
         _ending.Dispose();
     }
 
-    private async Task CheckAsync(CancellationToken token)
+    private async Task CheckAsync(bool lists, CancellationToken token)
     {
-        if (await _checker.CheckAsync(token) is { } finding) Warn(finding);
+        if (await _checker.CheckAsync(lists, token) is { } finding) Warn(finding);
         LogStatus described = await _checker.DescribeAsync(new LogStatus(), token);
         lock (_lock) _status = described with { Warning = _status.Warning };
     }

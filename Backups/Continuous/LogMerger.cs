@@ -12,6 +12,9 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     private readonly Lock _lock = new();
     private readonly Dictionary<string, long> _ages = [];
 
+    // Spans with a file that is damaged or has an earlier key. They must not hold up the later ones.
+    private readonly HashSet<(long From, long To)> _unreadable = [];
+
     /// <summary>The head of a merged file or a full backup whose last cut has the given one.</summary>
     public static BackupHead Merged(BackupHead last, Guid? since = null, IReadOnlyList<BackupSection>? sections = null) =>
         last with { Since = since, Sections = sections, Log = last.Log! with { Marks = null } };
@@ -77,13 +80,22 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
 
     private async Task MergeAsync(LogFileKind kind, long from, long to, CancellationToken token)
     {
-        if (Array.Exists(log.Index.EndingAt(to), file => file.Kind == kind && file.From == from) || log.Index.FindWay(to, from) is not { } way)
+        if (Array.Exists(log.Index.EndingAt(to), file => file.Kind == kind && file.From == from) || _unreadable.Contains((from, to))
+            || log.Index.FindWay(to, from) is not { } way)
             return;
-        List<BackupFile> files = await log.OpenAsync(way, token);
-        BackupLink merged = BackupChain.Combine([.. files.Select(file => file.ReadAlone(token))]);
-        await log.AddVerifiedAsync(kind, from, Merged(files[^1].Head, files[0].Head.Since, merged.Sections),
-            merged.Pages.SelectMany(page => page).Where(row => !(row.IsDeletion && settings.Faults.Has(FaultPoint.MergeDropsDeletions))),
-            Pace(token), token);
+        try
+        {
+            List<BackupFile> files = await log.OpenAsync(way, token);
+            BackupLink merged = BackupChain.Combine([.. files.Select(file => file.ReadAlone(token))]);
+            await log.AddVerifiedAsync(kind, from, Merged(files[^1].Head, files[0].Head.Since, merged.Sections),
+                merged.Pages.SelectMany(page => page).Where(row => !(row.IsDeletion && settings.Faults.Has(FaultPoint.MergeDropsDeletions))),
+                Pace(token), token);
+        }
+        catch (BackupException)
+        {
+            _unreadable.Add((from, to));
+            throw;
+        }
     }
 
     /// <summary>A file that cannot be read, as with an earlier key, is not known to be old. It goes with a later full backup.</summary>

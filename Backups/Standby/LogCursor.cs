@@ -12,11 +12,15 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
     private static readonly TimeSpan FarBehind = TimeSpan.FromMinutes(5);
 
     private long? _listedAt, _allListedAt;
+    private BackupException? _wrongKey;
 
     public SegmentLog Log => log;
 
     public BackupException Hole(long position) => new(HoleCode,
         $"'{log}' lacks a sound file after its position {position}; the standby continues once the first cluster has taken a full backup");
+
+    /// <summary>Lets the next hole cause a full listing at once.</summary>
+    public void AllowListing() => _allListedAt = null;
 
     public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
     {
@@ -48,9 +52,10 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
         if (await IsLastAsync(position, token)) return null;
         bool isFar = time.GetUtcNow() - moment > FarBehind && log.Index.Tip > position + 1;
         if (isFar && IsDue(_allListedAt, FarBehind)) await ListAllAsync(token);
+        _wrongKey = null;
         if (await TryOpenAsync(cut, position, token) is { } next) return next;
         if (IsDue(_allListedAt, log.ListingPause)) await ListAllAsync(token);
-        return await TryOpenAsync(cut, position, token) ?? throw Hole(position);
+        return await TryOpenAsync(cut, position, token) ?? throw _wrongKey ?? Hole(position);
     }
 
     private bool IsDue(long? last, TimeSpan period) => last is null || time.GetElapsedTime(last.Value) >= period;
@@ -78,6 +83,12 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
             catch (BackupException damage) when (damage.Code == "BadBackup")
             {
                 // Another file may lead on.
+            }
+            catch (BackupException wrongKey) when (wrongKey.Code == "BadKey")
+            {
+                // A full backup with the new key may lead on.
+                _wrongKey = wrongKey;
+                continue;
             }
             catch (IOException)
             {

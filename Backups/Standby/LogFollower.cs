@@ -15,6 +15,9 @@ internal sealed class LogFollower(
 {
     private const string LoadWork = "restore";
 
+    private const string LacksLastWrites = "the first cluster is demoted, but a file on the way to its last writes is missing or damaged; "
+        + "wait until it has taken a full backup and `status` says complete, or promote again to lose those writes";
+
     /// <summary>A first cluster that is busy takes a position every second.</summary>
     private const int MostClaims = 30;
 
@@ -60,7 +63,10 @@ internal sealed class LogFollower(
             or UpgradeNeededException or StoreFullException or ArgumentException or AdministrationRefusedException)
         {
             HasFailed = true;
-            StandbyRecord failed = wish != record.Served ? _record with { Served = wish, Refusal = failure.Message } : _record with { Problem = failure.Message };
+            // After any other failure, the log may end with the promotion already. So the wish stays open.
+            StandbyRecord failed = wish != record.Served && failure is BackupException { Code: "Refused" or "Unsupported" }
+                ? _record with { Served = wish, Refusal = failure.Message }
+                : _record with { Problem = failure.Message };
             if (failed != _record) await SaveAsync(failed, token);
             return false;
         }
@@ -196,8 +202,9 @@ internal sealed class LogFollower(
             throw new BackupException("Refused", StandbyControl.NotLoaded);
         _record = _record with { Moment = _record.Moment ?? Time.GetUtcNow() };
         await Cursor.Log.RequireConditionalWritesAsync(token);
-        for (int claims = 0; claims <= MostClaims; claims++)
+        for (int claims = 0; ; claims++)
         {
+            Cursor.AllowListing();
             await Cursor.Log.ListFromAsync(Position, token);
             try
             {
@@ -211,11 +218,14 @@ internal sealed class LogFollower(
             BackupHead last = await Cursor.ReadLastAsync(token);
             if (last.Log!.Successor is not null) await EndAsync(last, token);
             if (_record.IsPromoted) return;
+            if (claims == MostClaims)
+                throw new BackupException("Refused", "the first cluster keeps extending the log; demote it or stop it, and try again");
+            if (last.Log.IsSealed && !_record.IsComplete && _record.Refusal != LacksLastWrites)
+                throw new BackupException("Refused", LacksLastWrites);
             BackupHead claim = SegmentShipper.NextHead(client, last, last.Log.Position + 1, last.Moment, TimeSpan.Zero);
             await Cursor.Log.TryAddAsync(LogFileKind.Second, last.Log.Position, claim with { Log = claim.Log! with { Successor = _record.Store } },
                 AsyncEnumerable.Empty<BackupRow>(), onWritten: null, token);
         }
-        throw new BackupException("Refused", "the first cluster keeps extending the log; demote it or stop it, and try again");
     }
 
     /// <summary>Makes the standby serve, because the log ends with its promotion.</summary>

@@ -43,6 +43,10 @@ var streams = new Option<bool>("--streams")
 {
     Description = "Simulate an application with streams: queues, staged events, rival readers and retention.",
 };
+var shipping = new Option<bool>("--shipping")
+{
+    Description = "Ship a continuous backup, restore each of its moments, and promote a standby.",
+};
 var lateFollowers = new Option<bool>("--late-followers")
 {
     Description = "Let entries wait for the followers that the majority does not need, as silos with disks do.",
@@ -56,7 +60,8 @@ var bug = new Option<string?>("--bug")
 var root = new RootCommand("Runs the real store in virtual time under faults drawn from a seed, and checks it after "
     + "every step. Exit 1 on any failure.")
 {
-    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, states, streams, lateFollowers, verbose, bug,
+    seed, seeds, minutes, nodes, groups, seconds, faults, keep, storage, engine, states, streams, shipping, lateFollowers,
+    verbose, bug,
 };
 
 root.SetAction(parsed =>
@@ -79,6 +84,7 @@ root.SetAction(parsed =>
         Engine = parsed.GetValue(engine),
         States = parsed.GetValue(states),
         Streams = parsed.GetValue(streams),
+        Shipping = parsed.GetValue(shipping),
         LateFollowers = parsed.GetValue(lateFollowers),
     };
     TimeSpan? limit = parsed.GetValue(minutes) is { } m ? TimeSpan.FromMinutes(m) : null;

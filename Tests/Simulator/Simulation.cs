@@ -39,6 +39,7 @@ public sealed class Simulation
     private readonly StateWorld? _world;
     private readonly StateClients? _states;
     private readonly StreamWorld? _streams;
+    private readonly ShippingWorld? _shipping;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -102,6 +103,8 @@ public sealed class Simulation
             _streams = new(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation) { Trace = _trace };
         _transactions = new TransactionClients(_cluster, _workload);
         _backups = new BackupClient(_cluster, NoteViolation, rows => _states?.CheckImage(rows));
+        if (options.Shipping)
+            _shipping = new(_cluster, _workload, faults, new Random(_random.Next()), _trace, NoteViolation, rows => _states?.CheckImage(rows));
         _ranges = new RangeClients(_cluster, _workload, NoteViolation);
         _fills = new FillClient(_cluster, listed, NoteViolation);
         _faults = new FaultInjector(_cluster, _schedule, _trace, _invariants, _workload, _processes, NoteViolation,
@@ -160,12 +163,14 @@ public sealed class Simulation
         // So do range deletes, which also make the watcher of all keys start again.
         if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
         // And fills.
-        if (_options.Seed % 4 == 1 && !_options.HasApplication)
-            running.Add(_cluster.Begin(() => _fills.RunAsync(end, new Random(_random.Next()))));
-        running.AddRange([.. _states?.Start(end) ?? [], .. _streams?.Start(end) ?? []]);
-        while (_cluster.Time.Now < end && _violations.Count == 0) Step(end);
+        bool fills = _options.Seed % 4 == 1 && !_options.HasApplication;
+        if (fills) running.Add(_cluster.Begin(() => _fills.RunAsync(end, new Random(_random.Next()))));
+        running.AddRange([.. _states?.Start(end) ?? [], .. _streams?.Start(end) ?? [], .. _shipping?.Start(end, maySeal: !_options.HasApplication && !fills) ?? []]);
+        for (; _cluster.Time.Now < end && _violations.Count == 0; _shipping?.Step()) Step(end);
+        _shipping?.HealAll();
         _faults.HealAll();
-        RunUntil(() => running.All(client => client.HasEnded), TimeSpan.FromSeconds(60), "all clients ended");
+        RunUntil(() => running.All(client => client.HasEnded) || running.Exists(client => client.Failure is not null),
+            TimeSpan.FromSeconds(60), () => $"all clients ended{(_shipping is null ? "" : $"; {_shipping.DescribeOpen()}")}");
         foreach (Running<bool> client in running.Concat(_processes.Deaths).Where(client => client.Failure is not null))
             NoteViolation($"a client failed: {client.Failure}");
         if (_violations.Count == 0) CheckEnd();
@@ -218,9 +223,9 @@ public sealed class Simulation
 
     private List<Running<bool>> StartClients(TimeSpan end)
     {
-        var pacer = new Pacer(
-            _cluster.Time, _options.HasApplication ? CallsPerSecondBesideApplication : CallsPerSecond,
-            new Random(_random.Next()));
+        // A cut treats quiet groups differently, so most runs with shipping have few calls.
+        var pacer = new Pacer(_cluster.Time, _options.HasApplication ? CallsPerSecondBesideApplication
+            : _options.Shipping ? CallsPerSecond / (1 << _random.Next(6)) : CallsPerSecond, new Random(_random.Next()));
         int callers = _options.Clients + Writers;
         ClientProcess[] processes = [.. Enumerable.Range(0, (callers + CallersPerProcess - 1) / CallersPerProcess)
             .Select(_ => _processes.Start())];
@@ -251,7 +256,8 @@ public sealed class Simulation
             RunUntil(() => reading.HasEnded, ConvergenceLimit, "the last reads ended");
             if (reading.Failure is { } failure) NoteViolation($"the last reads failed: {failure}");
         }
-        CheckTransactions();
+        // That check writes.
+        if (_shipping is not { IsSealed: true }) CheckTransactions();
         RunUntilRest();
         foreach (GroupDescriptor group in _invariants.Groups)
             if (_violations.Count == 0) CompareReplicas(group);
@@ -327,7 +333,8 @@ public sealed class Simulation
         Moves = _invariants.Moves,
         Faults = _faults.Counts,
         Situations = _invariants.Situations.Counts,
-        TransactionWork = new Dictionary<string, int>([.. _transactions.CountWork(), .. _world?.Work ?? [], .. _streams?.Work ?? []])
+        TransactionWork = new Dictionary<string, int>([.. _transactions.CountWork(), .. _world?.Work ?? [], .. _streams?.Work ?? [],
+            .. _shipping?.Work ?? []])
         {
             ["backups"] = _backups.Backups,
             ["backups-of-changes"] = _backups.Extensions,

@@ -82,7 +82,8 @@ public sealed record SimulationResult
     {
         get
         {
-            if (Options.Keep is not null) return null;
+            // A run with shipping ends only with a promotion.
+            if (Options.Keep is not null || Options.Shipping) return null;
             // Overlapping faults can block all clients for 15 seconds.
             double share = Math.Clamp((Options.Duration.TotalSeconds - 15) / 45, 0, 1);
             int kinds = Math.Min(4, Options.Faults.Count);

@@ -39,7 +39,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
             && (_run < SeedsThatSeeAll || options.Keep is not null || (Unseen.Length == 0 && !HasFewMerges));
     }
 
-    private bool HasFewWrites => !options.HasApplication
+    private bool HasFewWrites => !options.HasApplication && !options.Shipping
         && _run >= SeedsForAverage && _writes < FewestWritesPerSecond * options.Duration.TotalSeconds * _run;
 
     private bool HasFewMerges => _merges < _run && options.Faults.Contains(FaultKind.Merge);

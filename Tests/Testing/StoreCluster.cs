@@ -44,6 +44,9 @@ public sealed record StoreClusterOptions
     /// <summary>The size of each node's cache of rows on disk; null to follow the memory limit.</summary>
     public long? RowCacheBytes { get; init; }
 
+    /// <summary>Another cluster, whose scheduler and time this one shares; null for none.</summary>
+    public StoreCluster? Beside { get; init; }
+
     /// <summary>Runs tasks in an order drawn from the seed instead of oldest first.</summary>
     public bool RandomOrder { get; init; }
 
@@ -86,8 +89,8 @@ public sealed partial class StoreCluster : IStoreConnection
     {
         _options = options;
         _random = new Random((int)(options.Seed * 0x9e3779b9));
-        Scheduler = new DeterministicScheduler(options.RandomOrder ? _random.Next() : null);
-        Time = new VirtualTime(Scheduler);
+        Scheduler = options.Beside?.Scheduler ?? new DeterministicScheduler(options.RandomOrder ? _random.Next() : null);
+        Time = options.Beside?.Time ?? new VirtualTime(Scheduler);
         Network = new SimulatedNetwork(Time, options.Seed);
         Names = [.. Enumerable.Range(1, options.Nodes).Select(i => new NodeName($"node-{i}"))];
         foreach (NodeName name in Names) MakeMedium(name);

@@ -278,7 +278,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         _ => reply.Status.ToString(),
     };
 
-    protected const string BeingMerged = "the group is about to be merged into its neighbour";
+    protected const string BeingMerged = "the group is about to be merged into its neighbour, or the cluster is retired";
 
     protected static Retry RetryAfter(in GroupReply reply) => reply.IsRedirect ? Retry.AtOnce : Retry.Later;
 

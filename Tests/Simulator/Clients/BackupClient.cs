@@ -38,6 +38,16 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
         }
     }
 
+    /// <summary>Describes the accounts that show a part of a transaction; null if there are none.</summary>
+    public static string? FindTornAccounts(BackupRow[] all)
+    {
+        List<(string Key, string Value)> rows =
+            [.. all.Select(row => (Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)))];
+        return AccountKinds.Select(kind => rows.FindAll(row => row.Key.Contains(kind, StringComparison.Ordinal)))
+            .Where(accounts => accounts.Sum(account => int.Parse(account.Value, CultureInfo.InvariantCulture)) != 0)
+            .Select(accounts => $"the accounts do not sum to zero: {string.Join(' ', accounts)}").FirstOrDefault();
+    }
+
     private async Task BackUpAsync(KvClient client, Random random)
     {
         await using ClusterImage image = await ClusterImage.TakeAsync(client);
@@ -45,15 +55,7 @@ internal sealed class BackupClient(StoreCluster cluster, Action<string> violatio
         await Task.Delay(TimeSpan.FromMilliseconds(random.Next(200)), cluster.Time);
         (BackupRow[] all, string? difference) = await _chain.AddAsync(image);
         if (difference is not null) violation(difference);
-        List<(string Key, string Value)> rows =
-            [.. all.Select(row =>
-                (Encoding.Latin1.GetString(row.Key.Span), Encoding.Latin1.GetString(row.Value.Span)))];
-        foreach (string kind in AccountKinds)
-        {
-            var accounts = rows.FindAll(row => row.Key.Contains(kind, StringComparison.Ordinal));
-            if (accounts.Sum(account => int.Parse(account.Value, CultureInfo.InvariantCulture)) != 0)
-                violation($"the accounts in a backup do not sum to zero: {string.Join(' ', accounts)}");
-        }
+        if (FindTornAccounts(all) is { } torn) violation($"in a backup, {torn}");
         check(all);
         Backups++;
     }

@@ -25,6 +25,9 @@ public sealed record SimulationOptions
     /// do. Default false.</summary>
     public bool LateFollowers { get; init; }
 
+    /// <summary>Whether the store has a continuous backup, and a standby that is promoted in the end. Default false.</summary>
+    public bool Shipping { get; init; }
+
     /// <summary>Whether an application takes the place of most calls of the store's own clients.</summary>
     internal bool HasApplication => States || Streams;
 
@@ -77,6 +80,7 @@ public sealed record SimulationOptions
             if (Engine is { } engine) arguments += $" --engine {engine.ToString().ToLowerInvariant()}";
             if (States) arguments += " --states";
             if (Streams) arguments += " --streams";
+            if (Shipping) arguments += " --shipping";
             if (LateFollowers) arguments += " --late-followers";
             if (Bug is { } bug) arguments += $" --bug {bug}";
             return Keep is null ? arguments : $"{arguments} --keep {(Keep.Count == 0 ? "none"

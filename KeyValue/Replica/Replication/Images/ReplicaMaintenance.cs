@@ -37,6 +37,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
 
     public void OnRequest(RequestInput input)
     {
+        MaintenanceRequest? request = MaintenanceRequest.Decode(input.Request.Batch.Span);
+        // A group that stays awake writes the time into its log, and would so cause the next mark.
+        if (request?.Step is not (MaintenanceStep.Hold or MaintenanceStep.Mark or MaintenanceStep.DescribeMark)) replica.KeepAwake();
         if (ActivityRequest.Decode(input.Request) is { } asked)
         {
             replica.Answer(input, DescribeActivity(asked) with { LeaderHint = replica.LeaderNode });
@@ -46,7 +49,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
             if (CanPropose) replica.Answer(input, Answer(Fills.Continue(fill).Encode()));
             else SendElsewhere(input);
         }
-        else if (MaintenanceRequest.Decode(input.Request.Batch.Span) is not { } request)
+        else if (request is null)
         {
             replica.Answer(input, GroupReply.Of(GroupReplyStatus.Malformed));
         }
@@ -154,7 +157,10 @@ internal sealed class ReplicaMaintenance(Replica replica)
             MaintenanceStep.Compare or MaintenanceStep.Report => NoteKind.Compare,
             _ => NoteKind.Keep,
         };
-        GroupReply reply = await replica.ProposeOwn(new ReplicaNote(kind, request.Id).Encode());
+        // Another entry would make the group look changed.
+        GroupReply reply = await (request.Step == MaintenanceStep.DescribeMark && Hold.LastPin is { } pin && pin.Image == request.Id
+            ? pin.Applied
+            : replica.ProposeOwn(new ReplicaNote(kind, request.Id).Encode()));
         if (reply.Status == GroupReplyStatus.Answered
             && request.Step is not (MaintenanceStep.Keep or MaintenanceStep.Drop or MaintenanceStep.Seal))
         {

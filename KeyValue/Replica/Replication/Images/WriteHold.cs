@@ -21,6 +21,9 @@ internal sealed class WriteHold(Replica replica)
 
     public bool IsOn { get; private set; }
 
+    /// <summary>The entry that ended the last hold.</summary>
+    public (ulong Image, Task<GroupReply> Applied)? LastPin { get; private set; }
+
     /// <summary>Returns false if this replica does not lead.</summary>
     public bool Begin(ulong image)
     {
@@ -39,7 +42,7 @@ internal sealed class WriteHold(Replica replica)
     public bool End(ReplicaNote pin)
     {
         bool isUnchanged = _unchanged == (pin.Image, replica.Core.Term);
-        if (isUnchanged) _ = replica.ProposeOwn(pin.Encode());
+        if (isUnchanged) LastPin = (pin.Image, replica.ProposeOwn(pin.Encode()));
         Release();
         return isUnchanged;
     }

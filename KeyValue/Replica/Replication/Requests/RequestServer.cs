@@ -37,7 +37,7 @@ internal sealed class RequestServer(
             else changes.OnRequest(request);
             return;
         }
-        if (request.Request.Kind != RequestKind.StaleRead) replica.KeepAwake();
+        if (request.Request.Kind is not (RequestKind.StaleRead or RequestKind.Maintain)) replica.KeepAwake();
         switch (request.Request.Kind)
         {
             case RequestKind.Write or RequestKind.Restore: Propose(request); break;
