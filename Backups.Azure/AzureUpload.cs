@@ -1,3 +1,4 @@
+using Azure;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
 using Azure.Storage.Blobs.Specialized;
@@ -22,19 +23,30 @@ internal sealed class AzureUpload(AzurePlace place, Func<BlobContainerClient, Bl
     /// <param name="conditions">Null to overwrite a blob that exists.</param>
     public async Task CompleteAsync(BlobRequestConditions? conditions)
     {
-        if (_blocks.Count == 0)
-        {
-            _block.Position = 0;
-            await place.CallAsync(
-                (container, limit) => blobOf(container).UploadAsync(_block, new BlobUploadOptions { Conditions = conditions }, limit), token);
+        if (_blocks.Count == 0 && await place.CallAsync((container, limit) => TrySendWholeAsync(blobOf(container), conditions, limit), token))
             return;
-        }
         if (_block.Length > 0) await SendBlockAsync();
         await place.CallAsync((container, limit) =>
             blobOf(container).CommitBlockListAsync(_blocks, new CommitBlockListOptions { Conditions = conditions }, limit), token);
     }
 
     public void Dispose() => _block.Dispose();
+
+    /// <returns>False if the server takes the blocks of an interrupted upload for a blob, as Azurite does. A commit replaces them.</returns>
+    private async Task<bool> TrySendWholeAsync(BlockBlobClient blob, BlobRequestConditions? conditions, CancellationToken limit)
+    {
+        _block.Position = 0;
+        try
+        {
+            await blob.UploadAsync(_block, new BlobUploadOptions { Conditions = conditions }, limit);
+            return true;
+        }
+        catch (RequestFailedException taken) when (taken.ErrorCode == BlobErrorCode.BlobAlreadyExists)
+        {
+            if (await blob.ExistsAsync(limit)) throw;
+            return false;
+        }
+    }
 
     private async Task SendBlockAsync()
     {

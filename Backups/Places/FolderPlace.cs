@@ -79,10 +79,18 @@ internal sealed class FolderPlace(string path) : IBackupPlace
 
     public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() =>
     {
-        File.Delete(Describe(name));
-        // A log of segments has a folder for each hour.
-        string folder = Path.GetDirectoryName(Describe(name))!;
-        if (name.Count(letter => letter == '/') > 1 && !Directory.EnumerateFileSystemEntries(folder).Any()) Directory.Delete(folder);
+        try
+        {
+            File.Delete(Describe(name));
+            // A log of segments has a folder for each hour.
+            string folder = Path.GetDirectoryName(Describe(name))!;
+            if (name.Count(letter => letter == '/') > 1 && !Directory.EnumerateFileSystemEntries(folder).Any()) Directory.Delete(folder);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // Another silo has removed the file and its folder, unless the volume is gone.
+            RequireRoot();
+        }
     }, token);
 
     public void Dispose()
