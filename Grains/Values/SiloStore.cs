@@ -13,25 +13,25 @@ internal sealed class SiloStore : IAsyncDisposable
     private readonly SiloNodes _nodes;
     private readonly GatewayLoad? _gateway;
     private readonly RequestJoiner _joiner;
-    private readonly SiloConnection _forRestore;
+    private readonly SiloConnection _connection, _forRestore;
 
     public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime,
         GatewayLoad? gateway = null)
     {
         (_nodes, _gateway) = (nodes, gateway);
-        var connection = new SiloConnection(nodes, routes, grains);
+        _connection = new SiloConnection(nodes, routes, grains);
         _forRestore = new SiloConnection(nodes, routes, grains) { IsForRestore = true };
-        _joiner = new RequestJoiner(connection, nodes.Options.Joiner, nodes.Loop);
+        _joiner = new RequestJoiner(_connection, nodes.Options.Joiner, nodes.Loop);
         Bundles = new BundleServer(ExecuteBundledAsync, node => nodes.Find(node) is not null,
             nodes.Options.AttemptTimeout, TimeProvider.System)
         {
             Slowness = () => nodes.Slowness,
         };
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
-        Client = CreateClient(connection);
+        Client = CreateClient(_connection);
         Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
         Administration = new Raft.Client.ClusterAdministration(
-            grains, connection, StatusTimeout, nodes.Options.Client.Timeout);
+            grains, _connection, StatusTimeout, nodes.Options.Client.Timeout);
     }
 
     public BundleServer Bundles { get; }
@@ -48,11 +48,14 @@ internal sealed class SiloStore : IAsyncDisposable
 
     private bool HasTooManyReplies => _gateway is { HasTooManyReplies: true };
 
+    /// <summary>A closed store refuses whole batches, so an operator's batch must not be joined with an application's.</summary>
+    private IStoreConnection Joiner => _nodes.Options.WhyClosed is null ? _joiner : _connection;
+
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         Task<GroupReply> reply =
-            RequestMetrics.AreOn ? MeasureAsync(group, request, leader: null) : _joiner.ExecuteAsync(group, request);
+            RequestMetrics.AreOn ? MeasureAsync(group, request, leader: null) : Joiner.ExecuteAsync(group, request);
         return HasTooManyReplies
             && request.Kind is RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead
             ? WithoutLargeAnswersAsync(reply)
@@ -94,7 +97,7 @@ internal sealed class SiloStore : IAsyncDisposable
         {
             // With the time limit, the recorded outcome is the one that the client gets.
             GroupReply reply = await (leader is null
-                ? _joiner.ExecuteAsync(group, request)
+                ? Joiner.ExecuteAsync(group, request)
                 : Attempt.WithinAsync(leader.ExecuteAsync(request), _nodes.AttemptTimeout, TimeProvider.System));
             measured.End(reply.Status.ToString());
             return reply;

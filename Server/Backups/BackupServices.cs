@@ -15,7 +15,8 @@ internal static class BackupServices
         services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
         services.AddSingleton(provider => new ApplicationGate(isOpen: provider.GetRequiredService<BackupSettings>().Follow is null));
         services.AddSingleton<SiloRole>().AddSingleton<SiloLogEvents>().AddJob<ShippingJob>().AddJob<StandbyJob>();
-        services.AddSingleton<IConfigureGrainTypeComponents, ClosedActivations>().AddSingleton(DeferringLifecycle.Choose);
+        services.AddSingleton<ClosedActivations>().AddSingleton(DeferringLifecycle.Choose);
+        services.AddSingleton<IConfigureGrainTypeComponents>(provider => provider.GetRequiredService<ClosedActivations>());
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>

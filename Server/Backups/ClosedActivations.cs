@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 using Orleans.Raft.Grains;
@@ -9,21 +10,47 @@ namespace Orleans.Raft.Server;
 internal sealed class ClosedActivations(BackupSettings settings, IOptions<OrleansRaftOptions> options, GrainClassMap classes)
     : IConfigureGrainTypeComponents
 {
+    private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>An activation would otherwise answer from its memory and get its reminders, beside its twin in the other cluster.</summary>
+    public void DeactivateAll(string reason)
+    {
+        foreach (IGrainContext context in _active.Keys) context.Deactivate(new DeactivationReason(DeactivationReasonCode.ShuttingDown, reason));
+    }
+
     public void Configure(GrainType grainType, GrainProperties properties, GrainTypeSharedContext shared)
     {
         if (!settings.MayClose || !classes.TryGetGrainClass(grainType, out Type? type)
             || type.Assembly == typeof(SiloNodes).Assembly || type.Assembly == typeof(ClosedActivations).Assembly
             || type.Assembly == typeof(SiloLifecycleSubject).Assembly)
             return;
-        shared.SetComponent<IGrainActivator>(new Guarded(shared.GetComponent<IGrainActivator>()!, options.Value));
+        shared.SetComponent<IGrainActivator>(new Guarded(shared.GetComponent<IGrainActivator>()!, options.Value, _active));
     }
 
-    private sealed class Guarded(IGrainActivator inner, OrleansRaftOptions store) : IGrainActivator
+    private sealed class Guarded(IGrainActivator inner, OrleansRaftOptions store, ConcurrentDictionary<IGrainContext, bool> active)
+        : IGrainActivator
     {
-        public object CreateInstance(IGrainContext context) => store.WhyClosed is { } why
-            ? throw new UnavailableException($"The grain {context.GrainId} is not activated: {why}.")
-            : inner.CreateInstance(context);
+        public object CreateInstance(IGrainContext context)
+        {
+            // In this order, an activation that begins while the store closes is either refused or deactivated.
+            active[context] = true;
+            try
+            {
+                return store.WhyClosed is { } why
+                    ? throw new UnavailableException($"The grain {context.GrainId} is not activated: {why}.")
+                    : inner.CreateInstance(context);
+            }
+            catch
+            {
+                active.TryRemove(context, out _);
+                throw;
+            }
+        }
 
-        public ValueTask DisposeInstance(IGrainContext context, object instance) => inner.DisposeInstance(context, instance);
+        public ValueTask DisposeInstance(IGrainContext context, object instance)
+        {
+            active.TryRemove(context, out _);
+            return inner.DisposeInstance(context, instance);
+        }
     }
 }

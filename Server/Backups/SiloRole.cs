@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// that a standby replaces.
 /// </summary>
 internal sealed partial class SiloRole(BackupSettings settings, BackupHealth health, ApplicationGate gate, SiloNodes nodes,
-    SiloStore store, SiloLogEvents events, ILogger<SiloRole> logger) : IAsyncDisposable
+    SiloStore store, ClosedActivations activations, SiloLogEvents events, ILogger<SiloRole> logger) : IAsyncDisposable
 {
     public const string IsStandby = "this cluster is a standby, and serves nothing until it is promoted";
 
@@ -81,6 +81,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
         if (retirement is null || retirement == health.Retirement) return;
         (health.Retirement, nodes.Options.WhyClosed) = (retirement, retirement.Reason);
         gate.Close();
+        activations.DeactivateAll(retirement.Reason);
         LogClosed(logger, retirement.Reason);
     }
 

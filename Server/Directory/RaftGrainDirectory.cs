@@ -17,6 +17,9 @@ internal sealed partial class RaftGrainDirectory(
 
     private volatile bool _isStoreSlow;
 
+    /// <summary>Whether the store serves no application. A call then reaches the activation, which says why, without a wait.</summary>
+    public Func<bool> IsClosed { get; init; } = () => false;
+
     private IKeyValueStore Store => store.Value;
 
     public Task<GrainAddress?> Register(GrainAddress address) => Register(address, previousAddress: null);
@@ -36,12 +39,14 @@ internal sealed partial class RaftGrainDirectory(
 
     public async Task<GrainAddress?> Lookup(GrainId grainId)
     {
+        if (IsClosed()) return null;
         byte[] key = keys.Of(grainId);
         return await Store.GetAsync(key) is { } row ? GrainRows.DecodeAddress(key, row) : null;
     }
 
     public async Task Unregister(GrainAddress address)
     {
+        if (IsClosed()) return;
         Task removal = RemoveIfRegisteredAsync(address);
         using var limit = new CancellationTokenSource();
         using CancellationTokenRegistration onStop =

@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.GrainDirectory;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
 using Orleans.Runtime.Hosting;
 using Orleans.Storage;
@@ -82,7 +83,10 @@ public static class OrleansRaftProviderExtensions
         RaftGrainDirectory Create(IServiceProvider services) => new(new(services.GetStore),
             new GrainKeys("directory", services.GetCluster().ServiceId, services.GetCluster().ClusterId, name),
             services.GetRequiredService<ILogger<RaftGrainDirectory>>(),
-            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping)
+        { IsClosed = IsClosed(services.GetOptions<OrleansRaftOptions>()) };
+
+        static Func<bool> IsClosed(OrleansRaftOptions store) => () => store.WhyClosed is not null;
     }
 
     /// <summary>
